@@ -40,7 +40,7 @@ struct RestoredHostTests {
         let disk = Incarnation(rawValue: 9)
         let first = HostGeneration(id: 3 << 48, superseded: [7])
         let second = HostGeneration(
-            id: 2 << 48, superseded: ClusterGeneration(id: 0, attempt: 2, superseded: [7]).records)
+            id: 2 << 48, attempt: 2, superseded: [7])
         #expect(second.supersedes(first, on: disk) && !first.supersedes(second, on: disk))
         #expect(!HostGeneration(id: 4 << 48).supersedes(first, on: disk))
     }

@@ -22,7 +22,7 @@ extension ClusterConfiguration {
         }
         if leaseWindow != nil { return Self.leasedVersion }
         let isPlain =
-            leaving.isEmpty && removed.isEmpty && historyID == nil && members.allSatisfy { $0.incarnation == nil }
+            leaving.isEmpty && records.isEmpty && historyID == nil && members.allSatisfy { $0.incarnation == nil }
         return isPlain ? Self.plainVersion : Self.bindingVersion
     }
 
@@ -64,7 +64,7 @@ extension ClusterConfiguration {
         guard !isPlain else { return bytes }
         bytes.put(UInt32(leaving.count))
         for id in leaving { bytes.put(id.rawValue) }
-        let marked = removed + (historyID.map { [Removed(id: 0, incarnation: Incarnation(rawValue: $0))] } ?? [])
+        let marked = records + (historyID.map { [Removed(id: 0, incarnation: Incarnation(rawValue: $0))] } ?? [])
         bytes.put(UInt32(marked.count))
         for gone in marked {
             bytes.put(gone.id.rawValue)

@@ -92,6 +92,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         let voterSets: [[NodeID]]
         let members: [Member]
         let leaving: [NodeID]
+        let records: [Removed]
         let removed: [Removed]
         let leaseWindow: Duration?
         let historyID: UInt64?
@@ -109,7 +110,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
             self.voterSets = voterSets
             self.members = members
             self.leaving = leaving
-            self.removed = removed
+            records = removed
+            self.removed = removed.filter { !$0.isOfGeneration }
             self.leaseWindow = leaseWindow
             self.historyID = historyID
             let ids = members.map(\.id)
@@ -138,6 +140,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
     /// The removed members, in order of removal. An id that is in use again can be listed here, with its earlier
     /// incarnations.
     public var removed: [Removed] { contents.removed }
+    /// ``removed`` as it is stored, and as the next configuration inherits it: see GenerationRecords.swift.
+    var records: [Removed] { contents.records }
     /// How long a voter that has heard from a leader votes for nobody else, measured by its own clock. This allows the
     /// leader to serve reads by a lease (``ReadConsistency/lease``).
     ///
@@ -336,7 +340,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     public static func == (a: ClusterConfiguration, b: ClusterConfiguration) -> Bool {
         a.contents === b.contents
             || (a.voterSets == b.voterSets && a.members == b.members && a.leaving == b.leaving
-                && a.removed == b.removed && a.leaseWindow == b.leaseWindow && a.historyID == b.historyID
+                && a.records == b.records && a.leaseWindow == b.leaseWindow && a.historyID == b.historyID
                 && a.policy == b.policy)
     }
 
@@ -344,7 +348,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         hasher.combine(voterSets)
         hasher.combine(members)
         hasher.combine(leaving)
-        hasher.combine(removed)
+        hasher.combine(records)
         hasher.combine(leaseWindow)
         hasher.combine(historyID)
         hasher.combine(policy)
@@ -360,7 +364,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         }
         return
             (try? ClusterConfiguration(
-                voterSets: voterSets, members: bound, leaving: leaving, removed: removed, leaseWindow: leaseWindow,
+                voterSets: voterSets, members: bound, leaving: leaving, removed: records, leaseWindow: leaseWindow,
                 historyID: historyID, policy: policy)) ?? self
     }
 
@@ -375,7 +379,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         else { return self }
         return
             (try? ClusterConfiguration(
-                voterSets: voterSets, members: members, leaving: leaving, removed: removed, leaseWindow: leaseWindow,
+                voterSets: voterSets, members: members, leaving: leaving, removed: records, leaseWindow: leaseWindow,
                 historyID: id, policy: policy)) ?? self
     }
 }

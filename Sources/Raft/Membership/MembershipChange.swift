@@ -300,7 +300,7 @@ enum MembershipChange {
         leaving: [NodeID] = [], without gone: [NodeID] = [], leaseWindow: Duration?? = nil,
         policy: ClusterConfiguration.Policy? = nil, retiring: ClusterConfiguration.Removed? = nil
     ) -> Outcome {
-        var earlier = configuration.removed.filter { $0 != retiring } + (retiring.map { [$0] } ?? [])
+        var earlier = configuration.records.filter { $0 != retiring } + (retiring.map { [$0] } ?? [])
         // A rejoin that is taken back leaves no mark.
         for id in sets[0] where sets.count == 1 && configuration.isRetired(id) {
             earlier.removeAll { $0.id == id && $0.incarnation == configuration.member(id)?.incarnation }

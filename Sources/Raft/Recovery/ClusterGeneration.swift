@@ -6,24 +6,8 @@ package struct ClusterGeneration: Hashable, Sendable {
     /// The highest `--attempt` of this generation and of those that it was made from.
     package var attempt: UInt32
 
-    /// An attempt above 1 is stored among the superseded ids, with these upper bits. So every release keeps it, and
-    /// passes it on to backups and recoveries.
-    private static let attemptMark: UInt64 = 0xFFFF_A77E
-
     package init(id: UInt64, attempt: UInt32 = 1, superseded: [UInt64] = []) {
         (self.id, self.attempt, self.superseded) = (id, attempt, superseded)
-    }
-
-    package init(id: UInt64, records: [UInt64], attempt least: UInt64 = 1) {
-        let attempts = records.filter { $0 >> 32 == Self.attemptMark }.map(UInt32.init(truncatingIfNeeded:))
-        self.init(
-            id: id, attempt: attempts.reduce(UInt32(clamping: max(least, 1)), max),
-            superseded: records.filter { $0 >> 32 != Self.attemptMark })
-    }
-
-    /// The attempt and the superseded ids, as they are stored. The attempt comes first, because lists are cut at their end.
-    package var records: [UInt64] {
-        (attempt > 1 && !superseded.isEmpty ? [Self.attemptMark << 32 | UInt64(attempt)] : []) + superseded
     }
 
     package var isDrill: Bool { Succession.isDrill(id) }

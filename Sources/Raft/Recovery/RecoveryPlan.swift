@@ -147,9 +147,9 @@ public struct RecoveryPlan: Hashable, Sendable {
         if !ids.contains(survivor.node) { gone.append(.init(id: survivor.node, incarnation: survivor.incarnation)) }
         gone.sort { $0.id < $1.id }
         if let parent {
-            gone.append(.init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: parent)))
+            gone.append(.init(ancestor: parent))
         }
-        return old.removed.filter { !gone.contains($0) } + gone
+        return old.records.filter { !gone.contains($0) } + gone
     }
 
     /// The old members that are left behind. Their data must never be started again.
@@ -179,17 +179,9 @@ public struct RecoveryPlan: Hashable, Sendable {
 }
 
 extension ClusterConfiguration {
-    /// Earlier generations are recorded as removed members with this id, which every release keeps and passes on.
-    package static let ancestorMark = NodeID(.max - 1)
-
-    /// The generations that this one has superseded, newest first, as ``ClusterGeneration/records``.
-    package var ancestors: [UInt64] {
-        removed.reversed().filter { $0.id == Self.ancestorMark }.compactMap { $0.incarnation?.rawValue }
-    }
-
     /// Whether the cluster has had a recovery or a restore. Without a recorded ancestor, the gap before `last` shows it.
     package func followsRecovery(at last: LogID) -> Bool {
-        last.index.rawValue >= IndexGap.minimum || removed.contains { $0.id == Self.ancestorMark }
+        last.index.rawValue >= IndexGap.minimum || !ancestors.isEmpty
     }
 }
 

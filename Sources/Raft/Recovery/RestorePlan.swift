@@ -77,7 +77,9 @@ public struct RestorePlan: Hashable, Sendable {
             policy: source.configuration.policy.versions)
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
-        for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestors { origin.put(number) }
+        for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestorRecords {
+            origin.put(number)
+        }
         mark = succession.generation(from: StableHash.fnv(origin))
     }
 

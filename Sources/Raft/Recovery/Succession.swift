@@ -15,31 +15,7 @@ package struct Succession: Hashable, Sendable {
     /// Whether the new generation is only for practice.
     package var isDrill = false
 
-    /// The last digits of a drill's generation id. So the mark reaches every member, status and backup of the drill.
-    private static let drillMark: UInt64 = 0xD11_1D11
-    private static let markBits: UInt64 = 0xFFF_FFFF
-
     package init(supersedesSource: Bool) { self.supersedesSource = supersedesSource }
-
-    package static func isDrill(_ generation: UInt64) -> Bool { generation & markBits == drillMark }
-
-    /// Returns the id of the new generation, given a hash or a random number.
-    package func generation(from number: UInt64) -> UInt64 {
-        isDrill ? number & ~Self.markBits | Self.drillMark : number
-    }
-
-    /// The records of the generations that stop, oldest first, and of the new one's attempt.
-    func records(
-        after old: ClusterConfiguration, of generation: UInt64?, attempt: UInt64 = 1
-    ) -> [ClusterConfiguration.Removed] {
-        let inherited: [UInt64] = supersedesSource ? old.ancestors.reversed() + [generation ?? 0] : []
-        var seen: Set<UInt64> = [0]
-        let newest = (inherited + others.sorted()).filter { seen.insert($0).inserted }.reversed()
-        let records = ClusterGeneration(id: 0, records: Array(newest), attempt: attempt).records
-        return records.prefix(Self.maximumNamedCount).reversed().map {
-            .init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: $0))
-        }
-    }
 
     /// Widens a gap after `last`, so that it counts from the floor.
     func widening(_ gap: UInt64, after last: LogID) -> UInt64 {

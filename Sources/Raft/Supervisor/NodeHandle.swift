@@ -375,7 +375,7 @@ extension NodeHandle: RejoinAuthority {
 extension NodeHandle: SuccessionReceiver {
     var generation: ClusterGeneration {
         let (id, configuration) = published.withLock { ($0.hello.bootstrap, $0.configuration) }
-        return ClusterGeneration(id: id ?? 0, records: configuration?.ancestors ?? [])
+        return configuration?.generation(id: id ?? 0) ?? ClusterGeneration(id: id ?? 0)
     }
 
     /// Only a member with data counts. Witnesses and removed members are trusted less, and no recovery begins with them.

@@ -70,7 +70,7 @@ struct RecoverView {
             .init(
                 "supersedes",
                 .array(
-                    ClusterGeneration(id: 0, records: plan.configuration.ancestors).superseded.map {
+                    plan.configuration.ancestors.map {
                         .string(String($0, radix: 16))
                     })),
             .init("damage", .array(damage.map { .string($0) })),

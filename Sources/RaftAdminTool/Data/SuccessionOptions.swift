@@ -39,7 +39,7 @@ extension ClusterConfiguration {
     /// What happens to earlier generations, for the operator.
     var successionText: String {
         guard !ancestors.isEmpty else { return "no generation: the old cluster keeps serving if it runs" }
-        let generation = ClusterGeneration(id: 0, records: ancestors)
+        let generation = generation()
         let ids = generation.superseded.map { String($0, radix: 16) }.joined(separator: ", ")
         let attempts = generation.attempt > 1 ? ", and attempts below \(generation.attempt)" : ""
         return

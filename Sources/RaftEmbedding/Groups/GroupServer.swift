@@ -237,7 +237,7 @@ extension ProcessSettings {
             if let other = hosts.first(where: { $0.key < host && $0.value == address })?.key {
                 fault = "\(address) is the address of host \(other), too"
             }
-            if host.rawValue == 0 || host == ClusterConfiguration.endMark || host == ClusterConfiguration.ancestorMark {
+            if host.rawValue == 0 || host == ClusterConfiguration.endMark || host.isReservedForRecords {
                 fault = "this id is reserved"
             }
             if let fault { throw RaftError(.invalidConfiguration, "host \(host): \(fault)") }

@@ -89,7 +89,9 @@ enum HostCodec {
         body.has_stalled_group = beat.hasStalledGroup ? 1 : 0
         (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
-        (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
+        (body.superseded, body.n_superseded) = list(
+            ClusterGeneration(id: 0, attempt: beat.generation.attempt, superseded: beat.generation.superseded).records,
+            in: arena)
         return body
     }
 
@@ -227,8 +229,9 @@ enum HostCodec {
                 beat.groupCount = Int(field.group_count)
                 (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
+                let named = ClusterGeneration(id: 0, records: numbers(field.superseded, field.n_superseded))
                 beat.generation = HostGeneration(
-                    id: field.generation, superseded: numbers(field.superseded, field.n_superseded))
+                    id: field.generation, attempt: named.attempt, superseded: named.superseded)
                 if field.disk != 0 {
                     beat.disk = DiskState(
                         id: field.disk, run: field.run, openedAt: field.opened_at, position: field.position)

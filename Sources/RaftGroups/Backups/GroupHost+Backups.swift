@@ -28,7 +28,7 @@ extension GroupHost {
         }
         survey.roll = roll
         let disks = [directory.rawValue] + metHosts.values.compactMap { $0.disks.first?.id }
-        survey.lineage = generation.id == 0 ? disks.sorted() : [generation.id] + generation.superseded
+        survey.lineage = generation.id == 0 ? disks.sorted() : generation.stored
         return survey
     }
 

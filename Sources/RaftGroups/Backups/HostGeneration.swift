@@ -8,21 +8,38 @@ package struct HostGeneration: Hashable, Sendable {
     /// 0 for hosts that were never restored. The upper 16 bits grow with each restore, and the others are a hash.
     package var id: UInt64
     /// The generations whose hosts stop when they meet this one. Hosts that were never restored are named by the ids of their
-    /// directories, because every new cluster has generation 0. They are ``ClusterGeneration/records``.
+    /// directories, because every new cluster has generation 0.
     package var superseded: [UInt64]
+    /// As in ``ClusterGeneration/attempt``.
+    package var attempt: UInt32
 
-    package init(id: UInt64 = 0, superseded: [UInt64] = []) {
-        (self.id, self.superseded) = (id, Array(superseded.prefix(ClusterConfiguration.maximumMemberCount)))
+    package init(id: UInt64 = 0, attempt: UInt32 = 1, superseded: [UInt64] = []) {
+        self.id = id
+        self.attempt = attempt
+        self.superseded = Array(superseded.prefix(ClusterConfiguration.maximumMemberCount))
+    }
+
+    /// Reads the stored form.
+    init(id: UInt64, records: [UInt64]) {
+        let stored = ClusterGeneration(id: id, records: records)
+        self.init(id: id, attempt: stored.attempt, superseded: stored.superseded)
+    }
+
+    /// The id and the records, as a host's log and its backups store them.
+    var stored: [UInt64] { [id] + generation(id: id).records }
+
+    private func generation(id: UInt64) -> ClusterGeneration {
+        ClusterGeneration(id: id, attempt: attempt, superseded: superseded)
     }
 
     /// The generation of the host with this directory.
     func of(_ directory: Incarnation) -> ClusterGeneration {
-        ClusterGeneration(id: id == 0 ? directory.rawValue : id, records: superseded)
+        generation(id: id == 0 ? directory.rawValue : id)
     }
 
     /// Whether a host of an earlier generation must stop.
     func supersedes(_ earlier: HostGeneration, on directory: Incarnation) -> Bool {
-        ClusterGeneration(id: id, records: superseded).supersedes(earlier.of(directory))
+        generation(id: id).supersedes(earlier.of(directory))
     }
 
     /// The numbers of this generation's backups, which tell them from others in a folder even if they are encrypted.

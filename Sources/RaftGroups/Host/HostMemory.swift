@@ -161,9 +161,9 @@ final class HostMemory {
     var generation: HostGeneration {
         get {
             let numbers = read("restored")?.numbers ?? [0]
-            return HostGeneration(id: numbers[0], superseded: Array(numbers.dropFirst()))
+            return HostGeneration(id: numbers[0], records: Array(numbers.dropFirst()))
         }
-        set { write("restored", [newValue.id] + newValue.superseded) }
+        set { write("restored", newValue.stored) }
     }
 
     /// Whether a group of which this host has no replica was in its last backup.
@@ -181,7 +181,7 @@ final class HostMemory {
 
     static func notes(restoring generation: HostGeneration, saved: [String], on hosts: [NodeID]) -> [String: [UInt8]] {
         var notes: [String: [UInt8]] = ["format": [4], "roll": note(hosts.map(\.rawValue))]
-        notes["restored"] = note([generation.id] + generation.superseded)
+        notes["restored"] = note(generation.stored)
         for name in saved { notes["saved \(name)"] = note([1]) }
         return notes
     }

@@ -70,7 +70,8 @@ struct OfflineRecoveryTests {
         let manifest = try #require(found.manifests.first)
         #expect(manifest.last.term == 5 && manifest.last.index > 1_000_000_000_000, "\(comment)")
         #expect(manifest.configuration.voters == [1])
-        #expect(manifest.configuration.removed.map(\.id) == [1, 2, 3, ClusterConfiguration.ancestorMark])
+        #expect(manifest.configuration.removed.map(\.id) == [1, 2, 3])
+        #expect(manifest.configuration.ancestors.count == 1)
         #expect(manifest.configuration.member(1)?.incarnation == directory.identity.incarnation)
         var contents = SnapshotContents(try snapshots.reader(of: manifest.id))
         let expected = (2...31 as ClosedRange<UInt64>).flatMap { index in

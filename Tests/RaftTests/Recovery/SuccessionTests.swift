@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Raft
@@ -13,7 +14,7 @@ struct SuccessionTests {
         members = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:1")])
         old = try ClusterConfiguration(
             voterSets: members.voterSets, members: members.members,
-            removed: [.init(id: ClusterConfiguration.ancestorMark, incarnation: Incarnation(rawValue: 4))]
+            removed: [.init(ancestor: 4)]
         ).recording(GenerationStart(index: 9, isRestore: true), applicationVersion: 3)
     }
 
@@ -57,7 +58,7 @@ struct SuccessionTests {
     @Test("A higher attempt supersedes earlier restores and recoveries that it does not know")
     func attempts() throws {
         func generation(_ id: UInt64, _ configuration: ClusterConfiguration) -> ClusterGeneration {
-            ClusterGeneration(id: id, records: configuration.ancestors)
+            configuration.generation(id: id)
         }
         func restored(_ succession: Succession, attempt: UInt64) throws -> ClusterGeneration {
             let plan = try restore(succession, attempt: attempt)
@@ -85,10 +86,10 @@ struct SuccessionTests {
         for attempt: UInt64 in [1, 3, 1, 1, 2] {
             (configuration, id) = (try next(from: (configuration, id), attempt: attempt), id + 1)
         }
-        let last = ClusterGeneration(id: id, records: configuration.ancestors)
+        let last = configuration.generation(id: id)
         #expect(last == ClusterGeneration(id: 6, attempt: 3, superseded: [5, 4, 3, 2, 1]))
         for attempt: UInt64 in [3, 4] {
-            let again = ClusterGeneration(id: 9, records: try next(from: (members, 1), attempt: attempt).ancestors)
+            let again = try next(from: (members, 1), attempt: attempt).generation(id: 9)
             #expect(again.supersedes(last) == (attempt == 4) && !last.supersedes(again))
         }
     }
@@ -112,6 +113,18 @@ struct SuccessionTests {
         #expect(
             ClusterGeneration(decoding: generation.encoded.dropLast(16))
                 == .init(id: 0, attempt: 2, superseded: [5, 4]))
+    }
+
+    @Test("The records of a generation are no removed members, and outlast changes and the disk")
+    func records() throws {
+        let restored = try restore(Succession(supersedesSource: true), attempt: 2).configuration
+        let bound = restored.binding { Incarnation(rawValue: $0.rawValue) }.continuing(nil)
+        guard case .next(let changed) = MembershipChange.made([[1]], bound, without: [2]) else {
+            throw Unexpected("the change was refused")
+        }
+        let read = try ClusterConfiguration(decoding: changed.encoded)
+        #expect(read.removed.map(\.id) == [2])
+        #expect(read.generation(id: 6) == ClusterGeneration(id: 6, attempt: 2, superseded: [5, 4]))
     }
 
     @Test("A log begins above the earlier attempts, and above its floor")
@@ -147,6 +160,6 @@ struct SuccessionTests {
     @Test("Removed members do not displace the records of the generation")
     func kept() {
         let gone = (10..<20).map { ClusterConfiguration.Removed(id: NodeID($0), incarnation: nil) }
-        #expect((old.removed + gone).limited(to: 4) == old.removed + gone.suffix(2))
+        #expect((old.records + gone).limited(to: 4) == old.records + gone.suffix(2))
     }
 }
