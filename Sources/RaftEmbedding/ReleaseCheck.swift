@@ -54,15 +54,13 @@ struct ReleaseCheck: Sendable {
 
     private static func outline(of host: NodeID, at address: String, _ wire: HostWire) async -> [UInt8]? {
         guard let connection = try? await wire.connect(to: host, at: address, timeout: patience) else { return nil }
-        let answer: [UInt8]? = await withCheckedContinuation { answered in
-            connection.call(HostMethods.release, [], timeout: patience) { answered.resume(returning: try? $0.get()) }
-        }
+        let answer = await connection.callMember(HostMethods.release, [], timeout: patience)
         await connection.close()
-        return answer
+        return try? ReleaseResponse(decoding: answer.get()).outline
     }
 
     /// Answers ``HostMethods/release``.
-    @Sendable func serve(_ call: ServerCall) { call.respond(encoded) }
+    @Sendable func serve(_ call: ServerCall) { call.respond(ReleaseResponse(outline: encoded).encoded) }
 
     /// Records this program for the next start. Blocks.
     func accept() {

@@ -353,8 +353,8 @@ struct  Raft__Client__V1__WatchRequest
 
 
 /*
- * Every further message from the caller: how many bytes of changes it has processed since the stream began. The node
- * sends only a limited number of bytes beyond that.
+ * Every further message from the caller: how many bytes of encoded WatchResponse messages it has processed since the stream
+ * began. The node sends only a limited number of bytes beyond that.
  */
 struct  Raft__Client__V1__WatchProgress
 {
@@ -398,6 +398,7 @@ struct  Raft__Client__V1__WatchResponse
 /*
  * Discards the history through this revision, but never that of this command's own revision or later ones.
  * For RaiseRevision: continues with this revision unless the cluster is there already, and discards the history before it.
+ * That method ignores `session` and `forward`.
  */
 struct  Raft__Client__V1__CompactRequest
 {

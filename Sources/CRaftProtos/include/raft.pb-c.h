@@ -73,7 +73,7 @@ typedef enum _Raft__Peer__V1__ForwardOutcome {
 /* --- messages --- */
 
 /*
- * The first call on every connection, and also its answer when the caller is accepted.
+ * Introduces the caller, and in the answer the node that has accepted it.
  */
 struct  Raft__Peer__V1__Hello
 {

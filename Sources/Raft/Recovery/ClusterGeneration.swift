@@ -19,23 +19,3 @@ package struct ClusterGeneration: Hashable, Sendable {
             && !other.superseded.contains(id)
     }
 }
-
-extension ClusterGeneration {
-    private static let title = Array("supersedes".utf8)
-
-    /// `supersedes`, then as `u64`: the ``records``, 0, and the complement of the id.
-    ///
-    /// Release 0.4.0 takes every number for a superseded id, so the id itself must not appear.
-    package var encoded: [UInt8] {
-        (records.prefix(Succession.maximumNamedCount) + [0, ~id]).reduce(into: Self.title) { $0.put($1) }
-    }
-
-    /// Nil for other bytes. Release 0.4.0 sends only the records.
-    package init?(decoding bytes: some Collection<UInt8>) {
-        guard bytes.starts(with: Self.title) else { return nil }
-        var reader = ByteReader(Array(bytes).dropFirst(Self.title.count), of: "generation")
-        var records: [UInt64] = []
-        while let record = try? reader.take(UInt64.self), record != 0 { records.append(record) }
-        self.init(id: ~((try? reader.take(UInt64.self)) ?? .max), records: records)
-    }
-}

@@ -66,10 +66,10 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             return record
         }
         if let (source, last, checksum) = reading {
-            let request = HostBackupRequest(
-                .read, body: ReadSnapshotRequest(id: last.manifest.id, offset: last.end).encoded())
+            let request = BackupStep(read: ReadSnapshotRequest(id: last.manifest.id, offset: last.end))
             return try repeating("group \(saved.last ?? "") cannot be read") { _ in
-                let bytes = try SnapshotPiece(decoding: call(source, request), at: last.end).bytes
+                let answer = try call(source, HostMethods.readSnapshot, request)
+                let bytes = try SnapshotPiece(decoding: answer, at: last.end).bytes
                 return try take(
                     SnapshotPiece(manifest: last.manifest, offset: last.end, bytes: bytes), from: source,
                     after: checksum)
@@ -77,8 +77,8 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         }
         guard let name = remaining?.popFirst() else { return nil }
         if let (source, marks) = cut[name] {
-            let request = HostBackupRequest(.open, group: name, body: marks.encoded)
-            do { return try begin(name, at: source, call(source, request)) } catch {
+            let request = BackupStep(group: name, marks: marks.encoded)
+            do { return try begin(name, at: source, call(source, HostMethods.openSnapshot, request)) } catch {
                 let error = RaftError(error, or: .transport)
                 throw RaftError(error.code, "group \(name) cannot be read: \(error.message)")
             }
@@ -93,7 +93,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         for other in answering where survey.layout == nil {
             var after = ""
             while true {
-                let page = try KnownGroups(decoding: call(other, .init(.list, group: after)))
+                let page = try KnownGroups(decoding: call(other, HostMethods.listGroups, BackupStep(group: after)))
                 names.formUnion(page.names)
                 hosts.formUnion(page.hosts)
                 guard let last = page.names.last, last > after else { break }
@@ -126,9 +126,11 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             leaders.append((name, leader))
         }
         // A group that cannot answer must not keep the others paused through attempt after attempt.
-        guard try marks(of: leaders, after: .look, within: Self.callTimeout)?.allSatisfy(\.isEmpty) == false,
-            let earlier = try marks(of: leaders, after: .pause, within: Self.callTimeout),
-            let marks = try marks(of: leaders, after: .cut, within: Self.buildTimeout)
+        guard
+            try marks(of: leaders, after: HostMethods.readMarks, within: Self.callTimeout)?.allSatisfy(\.isEmpty)
+                == false,
+            let earlier = try marks(of: leaders, after: HostMethods.pauseMessages, within: Self.callTimeout),
+            let marks = try marks(of: leaders, after: HostMethods.keepSnapshot, within: Self.buildTimeout)
         else { return }
         guard let gaps = MailMarks.gaps(in: marks, after: earlier) else {
             throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")
@@ -139,13 +141,13 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
 
     /// Has all leaders take a step at once, and returns their marks in order. Nil if one of them is too old for it.
     private func marks(
-        of leaders: [(group: String, host: NodeID)], after step: HostBackupRequest.Kind, within timeout: Duration
+        of leaders: [(group: String, host: NodeID)], after step: Method, within timeout: Duration
     ) throws -> [MailMarks]? {
         typealias Answers = [Int: Result<[UInt8], RPCStatus>]
         let answers: Answers = try onHostLoop(within: timeout) { [service] done in
             let all = Locked<Answers>([:])
             for (place, (name, leader)) in leaders.enumerated() {
-                service.call(leader, .init(step, group: name), within: timeout) { answer in
+                service.call(leader, step, BackupStep(group: name), within: timeout) { answer in
                     let known = all.withLock { all in
                         all[place] = answer
                         return all
@@ -161,7 +163,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
                 RaftError(.unavailable, "group \(name) on host \(leader): \($0.message)")
             }
             .get()
-            return try MailMarks(decoding: bytes[...])
+            return try MailMarks(decoding: MarksResponse(decoding: bytes).marks[...])
         }
     }
 
@@ -175,7 +177,9 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         case .deleted: return noteDeleted(name)
         case .hosts(let hosts):
             let source = hosts[attempt % hosts.count]
-            return try begin(name, at: source, call(source, .init(.build, group: name), within: Self.buildTimeout))
+            return try begin(
+                name, at: source,
+                call(source, HostMethods.buildSnapshot, BackupStep(group: name), within: Self.buildTimeout))
         }
     }
 
@@ -220,11 +224,12 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         }
     }
 
-    private func call(_ other: NodeID, _ request: HostBackupRequest, within timeout: Duration = callTimeout) throws
+    private func call(_ other: NodeID, _ method: Method, _ request: BackupStep, within timeout: Duration = callTimeout)
+        throws
         -> [UInt8]
     {
         let result: Result<[UInt8], RPCStatus> = try onHostLoop(within: timeout) { [service] in
-            service.call(other, request, within: timeout, $0)
+            service.call(other, method, request, within: timeout, $0)
         }
         return try result.mapError {
             let reason = $0.code == .unimplemented ? "its release takes no part in backups; upgrade it" : $0.message

@@ -1,6 +1,6 @@
 internal import RaftStorage
 
-/// Both ends of ``HostMethods/backup``. Every host answers it, also one that makes no backups itself.
+/// Both ends of the service `Backups`. Every host answers it, also one that makes no backups itself.
 final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
     private static var pageCount: Int { 4000 }
@@ -39,7 +39,10 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     ) {
         host.loop.post(
             Block { [self] in
-                call(host.backupSurvey.coordinator, .init(.turn, body: report.encoded()), within: .seconds(10)) {
+                call(
+                    host.backupSurvey.coordinator, HostMethods.requestTurn, BackupStep(turn: report),
+                    within: .seconds(10)
+                ) {
                     // After a failure, the next report follows soon.
                     done(.success((try? RequestBackupTurnResponse(decoding: $0.get()))?.through))
                 }
@@ -47,12 +50,14 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     }
 
     /// - Parameter timeout: applies only to other hosts.
-    func call(_ other: NodeID, _ request: HostBackupRequest, within timeout: Duration, _ reply: @escaping Reply) {
+    func call(
+        _ other: NodeID, _ method: Method, _ request: BackupStep, within timeout: Duration, _ reply: @escaping Reply
+    ) {
         var request = request
         request.generation = host.generation.id
-        guard other != host.id else { return serve(request, for: other, reply) }
+        guard other != host.id else { return serve(method, request, for: other, reply) }
         let send = { @Sendable [bytes = request.encoded(), connections] (connection: RPCConnection) in
-            connection.call(HostMethods.backup, bytes, timeout: timeout) { result in
+            connection.callMember(method, bytes, timeout: timeout) { result in
                 // Its address may lead to another process next time.
                 if result.failure?.code == .failedPrecondition { connections.withLock { $0[other] = nil } }
                 reply(result)
@@ -78,38 +83,50 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     // MARK: Answering
 
-    @Sendable func serve(_ call: ServerCall) {
+    /// Call it before the wire starts.
+    func offer() {
+        let methods = [
+            HostMethods.requestTurn, HostMethods.listGroups, HostMethods.buildSnapshot, HostMethods.readSnapshot,
+            HostMethods.readMarks, HostMethods.pauseMessages, HostMethods.keepSnapshot, HostMethods.openSnapshot,
+        ]
+        for method in methods { wire.serve(method, serve) }
+    }
+
+    @Sendable private func serve(_ call: ServerCall) {
         call.answering { () throws(RPCStatus) in
-            serve(try HostBackupRequest(decoding: call.request), for: call.principal.node ?? 0) { result in
+            serve(call.method, try BackupStep(decoding: call.request), for: call.principal.node ?? 0) { result in
                 do throws(RPCStatus) { call.respond(try result.get()) } catch { call.fail(error) }
             }
         }
     }
 
-    private func serve(_ request: HostBackupRequest, for caller: NodeID, _ reply: @escaping Reply) {
+    private func serve(_ method: Method, _ request: BackupStep, for caller: NodeID, _ reply: @escaping Reply) {
         do throws(RPCStatus) {
             guard request.generation == host.generation.id else {
                 throw RPCStatus(.failedPrecondition, host.generation.refusal(of: request.generation, on: caller))
             }
-            switch request.kind {
-            case .turn:
-                let isTurn = isTurn(of: caller, try RequestBackupTurnRequest(decoding: request.body))
+            switch method {
+            case HostMethods.requestTurn:
+                guard let report = request.turn else { throw RPCStatus(.invalidArgument, "the field turn is missing") }
+                let isTurn = isTurn(of: caller, report)
                 reply(.success(RequestBackupTurnResponse(through: isTurn ? 1 : nil).encoded()))
-            case .list:
+            case HostMethods.listGroups:
                 host.loop.post(
                     Block { [host] in
                         let names = host.knownNames.filter { $0 > request.group }.sorted().prefix(Self.pageCount)
                         reply(.success(KnownGroups(names: Array(names), hosts: host.knownHosts).encoded()))
                     })
-            case .build: build(request.group, for: caller, reply)
-            case .read: read(try ReadSnapshotRequest(decoding: request.body), for: caller, reply)
-            case .look:
-                try receiver(of: request.group).marks { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
-            case .pause:
-                try receiver(of: request.group).pause { reply($0.map(\.encoded).mapError { RPCStatus($0) }) }
-            case .cut: try cut(request.group, for: caller, reply)
-            case .open: try openCut(of: request.group, with: request.body, for: caller, reply)
-            case nil: throw RPCStatus(.unimplemented, "an unknown step of a backup")
+            case HostMethods.buildSnapshot: build(request.group, for: caller, reply)
+            case HostMethods.readSnapshot:
+                guard let piece = request.read else { throw RPCStatus(.invalidArgument, "the field read is missing") }
+                read(piece, for: caller, reply)
+            case HostMethods.readMarks:
+                try receiver(of: request.group).marks { reply($0.map(\.response).mapError { RPCStatus($0) }) }
+            case HostMethods.pauseMessages:
+                try receiver(of: request.group).pause { reply($0.map(\.response).mapError { RPCStatus($0) }) }
+            case HostMethods.keepSnapshot: try cut(request.group, for: caller, reply)
+            case HostMethods.openSnapshot: try openCut(of: request.group, with: request.marks, for: caller, reply)
+            default: throw RPCStatus(.unimplemented, "an unknown step of a backup")
             }
         } catch {
             reply(.failure(error))
@@ -176,7 +193,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                         cuts.withLock { if $0[key]?.reader.manifest.id == id { $0[key] = nil } }
                     })
                 if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
-                reply(.success(marks.encoded))
+                reply(.success(marks.response))
             } catch {
                 reply(.failure(RPCStatus(RaftError(error, or: .storage))))
             }
@@ -202,4 +219,8 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
             reply(result?.map { $0.encoded() }.mapError { RPCStatus($0) } ?? .failure(gone))
         }
     }
+}
+
+extension MailMarks {
+    fileprivate var response: [UInt8] { MarksResponse(marks: encoded).encoded }
 }

@@ -89,9 +89,8 @@ enum HostCodec {
         body.has_stalled_group = beat.hasStalledGroup ? 1 : 0
         (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
-        (body.superseded, body.n_superseded) = list(
-            ClusterGeneration(id: 0, attempt: beat.generation.attempt, superseded: beat.generation.superseded).records,
-            in: arena)
+        body.attempt = beat.generation.attempt
+        (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
         return body
     }
 
@@ -110,42 +109,51 @@ enum HostCodec {
         raft__host__v1__question__init(&body)
         body.group = arena.string(group)
         switch request {
-        case .inquire: body.kind = 1
-        // 0.3.0 ends the connection at an unknown kind, but answers these two as inquiries.
+        case .inquire: body.request = RAFT__HOST__V1__QUESTION__REQUEST__INQUIRE
         case .claim(let ballot, let founding):
-            (body.kind, body.ballot, body.founding) = (1, ballot, arena.bytes(founding?.encoded ?? []))
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__CLAIM
+            body.ballot = ballot
+            body.founding = arena.bytes(founding?.encoded ?? [])
         case .supersede(let generations):
-            body.kind = 1
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__SUPERSEDE
             (body.generations, body.n_generations) = list(generations, in: arena)
-        case .confirm: body.kind = 2
-        case .found(let founding): (body.kind, body.founding) = (3, arena.bytes(founding.encoded))
-        case .campaign: body.kind = 4
+        case .confirm: body.request = RAFT__HOST__V1__QUESTION__REQUEST__CONFIRM
+        case .found(let founding):
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__FOUND
+            body.founding = arena.bytes(founding.encoded)
+        case .campaign: body.request = RAFT__HOST__V1__QUESTION__REQUEST__CAMPAIGN
         case .join(let replaced, let move):
-            (body.kind, body.replaced) = (5, replaced?.rawValue ?? 0)
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__JOIN
+            body.replaced = replaced?.rawValue ?? 0
             if let move {
                 body.source = move.source.rawValue
-                (body.generations, body.n_generations) = list([move.generation], in: arena)
-                (body.voters, body.n_voters) = list(move.others.map(\.rawValue), in: arena)
+                body.moving_generation = move.generation
+                (body.other_voters, body.n_other_voters) = list(move.others.map(\.rawValue), in: arena)
             }
         case .move(let source, let target):
-            (body.kind, body.source, body.target) = (6, source.rawValue, target.rawValue)
-        // 0.4.0 takes the first for an ordinary move, and the other two for inquiries.
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__MOVE
+            body.source = source.rawValue
+            body.target = target.rawValue
         case .place(let change, let voters):
             (body.voters, body.n_voters) = list(voters.map(\.rawValue), in: arena)
             switch change {
             case .move(let source, let target):
-                (body.kind, body.source, body.target) = (6, source.rawValue, target.rawValue)
+                body.request = RAFT__HOST__V1__QUESTION__REQUEST__PLACE
+                body.source = source.rawValue
+                body.target = target.rawValue
             case .keep(let kept):
-                body.kind = 1
+                body.request = RAFT__HOST__V1__QUESTION__REQUEST__KEEP_VOTERS
                 (body.kept, body.n_kept) = list(kept.map(\.rawValue), in: arena)
             }
-        case .listDeleted(let position): (body.kind, body.deleted_from) = (1, UInt64(clamping: position) + 1)
-        case .retire: (body.kind, body.retires) = (1, 1)
-        case .end: body.kind = 7
+        case .listDeleted(let position):
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__LIST_DELETED
+            body.skipped_count = UInt64(clamping: position)
+        case .retire: body.request = RAFT__HOST__V1__QUESTION__REQUEST__RETIRE
+        case .end: body.request = RAFT__HOST__V1__QUESTION__REQUEST__END
         case .bury(let lineage):
-            body.kind = 8
+            body.request = RAFT__HOST__V1__QUESTION__REQUEST__BURY
             (body.generations, body.n_generations) = list(lineage, in: arena)
-        case .catchUp: body.kind = 9
+        case .catchUp: body.request = RAFT__HOST__V1__QUESTION__REQUEST__CATCH_UP
         }
         return body
     }
@@ -171,7 +179,8 @@ enum HostCodec {
             (body.is_damaged, body.was_deleted) = (report.isDamaged ? 1 : 0, report.wasDeleted ? 1 : 0)
             (body.stalled, body.n_stalled) = list(report.stalled.map(\.rawValue), in: arena)
             body.progress = report.progress
-            body.deleted_names = arena.string(report.deletedNames.joined(separator: " "))
+            body.deleted = arena.strings(report.deletedNames)
+            body.n_deleted = report.deletedNames.count
             var memory = Raft__Host__V1__Memory()
             raft__host__v1__memory__init(&memory)
             (memory.promised, memory.accepted) = (report.claim.promised, report.claim.accepted)
@@ -229,9 +238,9 @@ enum HostCodec {
                 beat.groupCount = Int(field.group_count)
                 (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
-                let named = ClusterGeneration(id: 0, records: numbers(field.superseded, field.n_superseded))
                 beat.generation = HostGeneration(
-                    id: field.generation, attempt: named.attempt, superseded: named.superseded)
+                    id: field.generation, attempt: max(field.attempt, 1),
+                    superseded: numbers(field.superseded, field.n_superseded))
                 if field.disk != 0 {
                     beat.disk = DiskState(
                         id: field.disk, run: field.run, openedAt: field.opened_at, position: field.position)
@@ -260,28 +269,32 @@ enum HostCodec {
     private static func request(_ question: Raft__Host__V1__Question) throws(RPCStatus) -> GroupRequest {
         let generations = numbers(question.generations, question.n_generations)
         let voters = numbers(question.voters, question.n_voters).map { NodeID($0) }
-        switch question.kind {
-        case 1 where question.retires != 0: return .retire
-        case 1 where question.deleted_from != 0: return .listDeleted(from: Int(clamping: question.deleted_from - 1))
-        case 1 where question.n_kept > 0:
-            return .place(.keep(numbers(question.kept, question.n_kept).map { NodeID($0) }), voters: voters)
-        case 1 where question.ballot != 0: return .claim(ballot: question.ballot, try configuration(question.founding))
-        case 1: return generations.isEmpty ? .inquire : .supersede(generations)
-        case 2: return .confirm
-        case 3: if let founding = try configuration(question.founding) { return .found(founding) }
-        case 4: return .campaign
-        case 5:
-            let move = Move(of: generations.first ?? 0, from: NodeID(question.source), beside: voters)
+        let source = NodeID(question.source)
+        let target = NodeID(question.target)
+        switch question.request {
+        case RAFT__HOST__V1__QUESTION__REQUEST__INQUIRE: return .inquire
+        case RAFT__HOST__V1__QUESTION__REQUEST__CLAIM:
+            return .claim(ballot: question.ballot, try configuration(question.founding))
+        case RAFT__HOST__V1__QUESTION__REQUEST__SUPERSEDE: return .supersede(generations)
+        case RAFT__HOST__V1__QUESTION__REQUEST__CONFIRM: return .confirm
+        case RAFT__HOST__V1__QUESTION__REQUEST__FOUND:
+            if let founding = try configuration(question.founding) { return .found(founding) }
+        case RAFT__HOST__V1__QUESTION__REQUEST__CAMPAIGN: return .campaign
+        case RAFT__HOST__V1__QUESTION__REQUEST__JOIN:
+            let others = numbers(question.other_voters, question.n_other_voters).map { NodeID($0) }
             return .join(
                 replacing: question.replaced == 0 ? nil : Incarnation(rawValue: question.replaced),
-                for: question.source == 0 ? nil : move)
-        case 6:
-            let (source, target) = (NodeID(question.source), NodeID(question.target))
-            return voters.isEmpty
-                ? .move(from: source, to: target) : .place(.move(from: source, to: target), voters: voters)
-        case 7: return .end
-        case 8: return .bury(generations)
-        case 9: return .catchUp
+                for: source == 0 ? nil : Move(of: question.moving_generation, from: source, beside: others))
+        case RAFT__HOST__V1__QUESTION__REQUEST__MOVE: return .move(from: source, to: target)
+        case RAFT__HOST__V1__QUESTION__REQUEST__PLACE: return .place(.move(from: source, to: target), voters: voters)
+        case RAFT__HOST__V1__QUESTION__REQUEST__KEEP_VOTERS where question.n_kept > 0:
+            return .place(.keep(numbers(question.kept, question.n_kept).map { NodeID($0) }), voters: voters)
+        case RAFT__HOST__V1__QUESTION__REQUEST__LIST_DELETED:
+            return .listDeleted(from: Int(clamping: question.skipped_count))
+        case RAFT__HOST__V1__QUESTION__REQUEST__RETIRE: return .retire
+        case RAFT__HOST__V1__QUESTION__REQUEST__END: return .end
+        case RAFT__HOST__V1__QUESTION__REQUEST__BURY: return .bury(generations)
+        case RAFT__HOST__V1__QUESTION__REQUEST__CATCH_UP: return .catchUp
         default: break
         }
         throw unknown("question")
@@ -310,7 +323,9 @@ enum HostCodec {
         (report.isDamaged, report.wasDeleted) = (answer.is_damaged != 0, answer.was_deleted != 0)
         report.stalled = numbers(answer.stalled, answer.n_stalled).map { NodeID($0) }
         report.progress = answer.progress
-        report.deletedNames = ProtobufCodec.string(answer.deleted_names).split(separator: " ").map(String.init)
+        report.deletedNames = UnsafeBufferPointer(start: answer.deleted, count: answer.n_deleted).map {
+            ProtobufCodec.string($0)
+        }
         report.isStarting = answer.is_starting != 0
         report.generation = answer.generation == 0 ? nil : answer.generation
         report.last = LogID(term: Term(answer.last_term), index: LogIndex(answer.last_index))

@@ -2,29 +2,31 @@ internal import CProtobufC
 package import CRaftProtos
 package import Raft
 
-/// `raft.host.v1.BackupRequest`.
-package struct HostBackupRequest: Hashable, MappedMessage {
-    package enum Kind: UInt32, Sendable {
-        case turn = 1
-        case list, build, read, pause, cut, open, look
-    }
-
-    /// Nil for one of a later release.
-    package var kind: Kind?
+/// `raft.host.v1.BackupStep`.
+package struct BackupStep: Hashable, MappedMessage {
     package var generation: UInt64 = 0
     package var group: String
-    package var body: [UInt8]
+    package var turn: RequestBackupTurnRequest?
+    package var read: ReadSnapshotRequest?
+    package var marks: [UInt8]
 
-    package init(_ kind: Kind?, group: String = "", body: [UInt8] = []) {
-        (self.kind, self.group, self.body) = (kind, group, body)
+    package init(
+        group: String = "", turn: RequestBackupTurnRequest? = nil, read: ReadSnapshotRequest? = nil, marks: [UInt8] = []
+    ) {
+        self.group = group
+        self.turn = turn
+        self.read = read
+        self.marks = marks
     }
 
-    package static let format = MessageFormat(raft__host__v1__backup_request__init, Self(nil))
-    package mutating func map(_ message: inout Raft__Host__V1__BackupRequest, _ field: FieldMapper) {
-        kind = Kind(rawValue: field.value(kind?.rawValue ?? 0, &message.kind))
+    /// The marks grow with the number of groups.
+    package static let format = MessageFormat(raft__host__v1__backup_step__init, Self(), budget: 1 << 20)
+    package mutating func map(_ message: inout Raft__Host__V1__BackupStep, _ field: FieldMapper) {
         field(&generation, &message.generation)
         field(&group, &message.group)
-        field(&body, &message.body)
+        field.message(&turn, &message.turn)
+        field.message(&read, &message.read)
+        field(&marks, &message.marks)
     }
 }
 

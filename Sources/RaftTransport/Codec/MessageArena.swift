@@ -60,6 +60,13 @@ public struct MessageArena: ~Copyable {
             .initializeMemory(as: Element.self, from: elements, count: elements.count)
     }
 
+    /// Copies the elements of a repeated string field into the arena.
+    package borrowing func strings(_ strings: [String]) -> UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? {
+        var copies: [UnsafeMutablePointer<CChar>?] = []
+        for text in strings { copies.append(string(text)) }
+        return list(copies)
+    }
+
     /// Copies a nested message into the arena.
     public borrowing func one<Message>(_ message: Message) -> UnsafeMutablePointer<Message> {
         let copy = room(for: MemoryLayout<Message>.size).bindMemory(to: Message.self, capacity: 1)

@@ -201,7 +201,7 @@ extension PeerCodec {
         }
     }
 
-    package static func encode(_ hello: Hello, superseded: [UInt8] = []) -> [UInt8] {
+    package static func encode(_ hello: Hello, generation: ClusterGeneration? = nil) -> [UInt8] {
         let arena = MessageArena(budget: 4096)
         var message = Raft__Peer__V1__Hello()
         raft__peer__v1__hello__init(&message)
@@ -217,7 +217,7 @@ extension PeerCodec {
         message.version = UInt32(hello.versions.cluster.rawValue)
         message.application_version = hello.versions.application
         message.is_witness = hello.isWitness ? 1 : 0
-        message.superseded = arena.bytes(superseded)
+        message.generation = generation?.fields(in: arena)
         message.is_rejoining = hello.isRejoining ? 1 : 0
         message.is_history_committed = hello.history?.isCommitted == true ? 1 : 0
         return ProtobufCodec.encode(message)
@@ -232,11 +232,24 @@ extension PeerCodec {
     }
 
     /// The ``SupersededList`` in a hello.
-    static func superseded(hello bytes: [UInt8]) -> [UInt8] {
-        let list = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
-            ProtobufCodec.bytes($0.pointee.superseded)
+    static func generation(hello bytes: [UInt8]) -> ClusterGeneration? {
+        try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
+            ClusterGeneration($0.pointee.generation)
         }
-        return list ?? []
+    }
+
+    /// The hello of ``RecoveredMembers``.
+    static var recoveryQuestion: [UInt8] {
+        var message = Raft__Peer__V1__Hello()
+        raft__peer__v1__hello__init(&message)
+        message.asks_about_recovery = 1
+        return ProtobufCodec.encode(message)
+    }
+
+    static func asksAboutRecovery(hello bytes: [UInt8]) throws(RPCStatus) -> Bool {
+        try ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
+            $0.pointee.asks_about_recovery != 0
+        }
     }
 
     package static func decodeHello(_ bytes: [UInt8]) throws(RPCStatus) -> Hello {

@@ -25,6 +25,7 @@ struct PeerSettings: Hashable {
 
     /// See ``GenerationDemand``; empty between members, and from releases before 0.5.0.
     var generation: [UInt8] = []
+    var version = WireVersion.first
 
     /// What a connection keeps. It is read for every message, and has no references to count.
     struct Limits: Equatable {
@@ -35,10 +36,11 @@ struct PeerSettings: Hashable {
         Limits(maximumMessageBytes: maximumMessageBytes, maximumCalls: maximumCalls, streamCredit: streamCredit)
     }
 
-    /// Three limits, the length of the cluster's name, and that name. If there is a generation, its length and bytes.
+    /// Three limits, the cluster's name and the generation, each after its length, and the version.
     var head: [UInt8] {
-        [maximumMessageBytes, maximumCalls, streamCredit, UInt32(cluster.count)].flatMap { Wire.bytes($0) } + cluster
-            + (generation.isEmpty ? [] : Wire.bytes(UInt32(generation.count)) + generation)
+        var bytes = [maximumMessageBytes, maximumCalls, streamCredit].flatMap { Wire.bytes($0) }
+        for field in [cluster, generation] { bytes += Wire.bytes(UInt32(field.count)) + field }
+        return bytes + Wire.bytes(version.number)
     }
 }
 

@@ -24,8 +24,9 @@ extension HostWire {
 
         package func send(_ bytes: [UInt8], isBulk: Bool) {
             let lane = isBulk ? bulk : light
-            guard let stream = (dialled == nil ? nil : lane.next) ?? lane.stream, !stream.send(bytes), !stream.isEnded
-            else { return }
+            guard let stream = (dialled == nil ? nil : lane.next) ?? lane.stream else { return }
+            let bytes = stream.outbox.wireVersion == .first ? ReleasedWire.batch.toReleased(bytes) : bytes
+            guard !stream.send(bytes), !stream.isEnded else { return }
             stream.end(
                 RPCStatus(.resourceExhausted, "\(bytes.count) bytes could not be sent: the host reads too slowly"))
         }
@@ -77,7 +78,8 @@ extension HostWire {
             let lane = lane(of: stream)
             guard stream !== lane.next else { return lane.held.append(message) }
             stream.consumed(message.count)
-            listener?.received(message, isBulk: lane === bulk)
+            let batch = stream.outbox.wireVersion == .first ? ReleasedWire.batch.fromReleased(message) : message
+            listener?.received(batch, isBulk: lane === bulk)
         }
 
         package func streamFinished(_ stream: RPCStream) {

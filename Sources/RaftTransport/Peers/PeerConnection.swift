@@ -124,7 +124,7 @@ final class PeerConnection: @unchecked Sendable {
 
     private func make(_ call: Call, on connection: RPCConnection) {
         let left = Duration.nanoseconds(max(1_000_000, (call.deadline - .now()).nanoseconds))
-        connection.call(PeerMethods.forwardToLeader, call.request, timeout: left) { [self] result in
+        connection.callMember(PeerMethods.forwardToLeader, call.request, timeout: left) { [self] result in
             callCount -= 1
             endIfUnused()
             call.completion(result)
@@ -137,8 +137,8 @@ final class PeerConnection: @unchecked Sendable {
         switch result {
         case .failure(let status): end(status.message)
         case .success(let connection):
-            let hello = PeerCodec.encode(receiver.hello, superseded: SupersededList.of(receiver))
-            connection.call(PeerService.hello(purpose), hello, timeout: timeout) {
+            let hello = PeerCodec.encode(receiver.hello, generation: SupersededList.of(receiver))
+            connection.callMember(PeerService.hello(purpose), hello, timeout: timeout) {
                 [self] result in
                 greeted(result, connection, timeout: timeout)
                 moveBeforeExpiry(timeout: timeout)
@@ -154,8 +154,12 @@ final class PeerConnection: @unchecked Sendable {
             switch result {
             case .success(let answer): bytes = answer
             case .failure(let status):
-                SupersededList.deliver(status.details, from: connection.server, to: receiver)
-                RejoinQuestion.answer(status.details, on: connection, by: receiver, timeout: timeout)
+                switch HelloRefusal(decoding: status.details) {
+                case .successor(let other): SupersededList.deliver(other, from: connection.server, to: receiver)
+                case .asksToRejoin(let token):
+                    RejoinQuestion.answer(token, on: connection, by: receiver, timeout: timeout)
+                case .removed, .recovered, nil: break
+                }
                 throw RPCStatus(
                     status.code, "node \(peer) at \(address) refused this node: \(status.message)",
                     details: status.details)
@@ -169,7 +173,7 @@ final class PeerConnection: @unchecked Sendable {
                 throw RPCStatus(.failedPrecondition, "node \(peer) at \(address) is refused here: \(reason)")
             }
         } catch {
-            return end(error.message, isRemoval: error.details == PeerService.removal)
+            return end(error.message, isRemoval: HelloRefusal(decoding: error.details) == .removed)
         }
         phase = .open(connection, hello)
         for link in sortedLinks {
@@ -184,7 +188,7 @@ final class PeerConnection: @unchecked Sendable {
         guard case .open(let connection, let known) = phase else { return }
         connection.moveBeforeExpiry { [weak self] next, done in
             guard let self else { return done(false) }
-            next.call(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
+            next.callMember(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
                 [receiver] result in
                 guard let hello = try? PeerCodec.decodeHello(result.get()) else { return done(false) }
                 // The links have told their observers which incarnation answers.

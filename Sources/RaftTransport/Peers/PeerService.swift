@@ -12,11 +12,6 @@ enum PeerService {
         purpose == .snapshot ? PeerMethods.snapshotLink : PeerMethods.link
     }
 
-    /// The details of a permanent refusal: the caller was removed from the cluster.
-    static let removal = Array("removed".utf8)
-    /// The details with which a restored or recovered cluster refuses an empty hello: see ``RecoveredMembers``.
-    static let recovery = Array("recovered".utf8)
-
     /// Marks a connection whose hello was accepted.
     fileprivate final class Admitted: @unchecked Sendable {
         // @unchecked: `isMissed` is touched on the connection's event loop only.
@@ -37,8 +32,12 @@ enum PeerService {
             .connected { call, connection in
                 do throws(RPCStatus) {
                     connection.attachment = nil
-                    if call.request.isEmpty, IndexGap.isBefore(receiver.hello.configuration.index) {
-                        throw RPCStatus(.failedPrecondition, "the cluster was restored or recovered", details: recovery)
+                    if try PeerCodec.asksAboutRecovery(hello: call.request),
+                        IndexGap.isBefore(receiver.hello.configuration.index)
+                    {
+                        throw RPCStatus(
+                            .failedPrecondition, "the cluster was restored or recovered",
+                            details: HelloRefusal.recovered.encoded)
                     }
                     connection.attachment = Admitted(try admit(call.request, connection.principal, receiver))
                     call.respond(PeerCodec.encode(receiver.hello))
@@ -106,9 +105,12 @@ enum PeerService {
         switch receiver.admit(hello) {
         case .accepted: return hello
         case .refused(let reason):
-            SupersededList.deliver(PeerCodec.superseded(hello: bytes), from: principal, to: receiver)
-            throw RPCStatus(.failedPrecondition, reason, details: SupersededList.of(receiver))
-        case .removed(let reason): throw RPCStatus(.failedPrecondition, reason, details: removal)
+            if let other = PeerCodec.generation(hello: bytes) {
+                SupersededList.deliver(other, from: principal, to: receiver)
+            }
+            let refusal = SupersededList.of(receiver).map(HelloRefusal.successor)
+            throw RPCStatus(.failedPrecondition, reason, details: refusal?.encoded ?? [])
+        case .removed(let reason): throw RPCStatus(.failedPrecondition, reason, details: HelloRefusal.removed.encoded)
         }
     }
 

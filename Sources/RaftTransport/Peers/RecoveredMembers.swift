@@ -3,7 +3,7 @@ package import Raft
 
 /// Asks the initial members, before a bootstrap, whether the cluster lives on after a restore or a recovery.
 ///
-/// The question is an empty hello. Every release refuses that, so no member records an incarnation for it.
+/// The question is a hello that names no node. Every release refuses that, so no member records an incarnation for it.
 package enum RecoveredMembers {
     private static let timeout = Duration.seconds(2)
 
@@ -37,11 +37,8 @@ package enum RecoveredMembers {
             dial.begin(timeout: timeout) { $0.node == member.id ? nil : "it is not node \(member.id)" }
         }
         guard let connection else { return false }
-        var isRecovered = false
-        do throws(RPCStatus) { _ = try await connection.call(PeerService.hello(.peer), [], timeout: timeout) } catch {
-            isRecovered = error.details == PeerService.recovery
-        }
+        let answer = await connection.callMember(PeerMethods.hello, PeerCodec.recoveryQuestion, timeout: timeout)
         await connection.close()
-        return isRecovered
+        return HelloRefusal(decoding: answer.failure?.details ?? []) == .recovered
     }
 }

@@ -2,11 +2,9 @@ internal import Raft
 
 /// How a member with damaged data asks its leader whether it may set that aside.
 ///
-/// It may not know any address, so it asks whoever calls: it refuses each hello with the details `rejoin?` and a `u64` token. A
+/// It may not know any address, so it asks whoever calls: it refuses each hello with the question in its details. A
 /// leader that agrees calls `TakeBack` on the same connection. Earlier releases see an ordinary refusal.
 package enum RejoinQuestion {
-    private static let title = Array("rejoin?".utf8)
-
     /// Marks a connection that has carried the question.
     private final class Asked: Sendable {}
 
@@ -15,8 +13,7 @@ package enum RejoinQuestion {
         on server: RPCServer, _ peerServer: RPCServer?, _ routes: PeerRoutes, token: UInt64, reason: String,
         agreed: @escaping @Sendable () -> Void
     ) {
-        var details = title
-        details.put(token)
+        let details = HelloRefusal.asksToRejoin(token: token).encoded
         let refusal = RPCStatus(.unavailable, reason.cut(toBytes: 800), details: details)
         var table = ServiceTable()
         table.add(
@@ -40,15 +37,14 @@ package enum RejoinQuestion {
         for listener in [server, peerServer].compactMap(\.self) { listener.start() }
     }
 
-    /// Passes a question to the node, and its agreement back. Ignores other details of a refusal.
+    /// Passes a question to the node, and its agreement back.
     static func answer(
-        _ details: [UInt8], on connection: RPCConnection, by receiver: any PeerReceiver, timeout: Duration
+        _ token: UInt64, on connection: RPCConnection, by receiver: any PeerReceiver, timeout: Duration
     ) {
-        var reader = ByteReader(details.dropFirst(title.count), of: "a question")
-        guard details.starts(with: title), let token = try? reader.take(UInt64.self), let peer = connection.server.node,
+        guard let peer = connection.server.node,
             connection.server.cluster == receiver.hello.cluster,
             (receiver as? any RejoinAuthority)?.takesBack(peer, token: token) == true
         else { return }
-        connection.call(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
+        connection.callMember(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
     }
 }

@@ -3,17 +3,14 @@ internal import Raft
 /// The ``ClusterGeneration`` of a node whose cluster has superseded others. A caller sends it in its hello, and a server as
 /// the details of a refusal, so an old member gets it whichever side dials.
 enum SupersededList {
-    /// Empty if there are none.
-    static func of(_ receiver: any PeerReceiver) -> [UInt8] {
-        guard let own = (receiver as? any SuccessionReceiver)?.generation, !own.superseded.isEmpty else { return [] }
-        return own.encoded
+    /// Nil if there are none.
+    static func of(_ receiver: any PeerReceiver) -> ClusterGeneration? {
+        guard let own = (receiver as? any SuccessionReceiver)?.generation, !own.superseded.isEmpty else { return nil }
+        return own
     }
 
-    /// Ignores bytes that are no such list.
-    static func deliver(_ bytes: [UInt8], from principal: Principal, to receiver: any PeerReceiver) {
-        guard let other = ClusterGeneration(decoding: bytes), let peer = principal.node,
-            principal.cluster == receiver.hello.cluster
-        else { return }
+    static func deliver(_ other: ClusterGeneration, from principal: Principal, to receiver: any PeerReceiver) {
+        guard let peer = principal.node, principal.cluster == receiver.hello.cluster else { return }
         (receiver as? any SuccessionReceiver)?.meet(peer, of: other)
     }
 }

@@ -135,7 +135,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         let settings = PeerSettings(
             maximumMessageBytes: UInt32(clamping: limits.maximumMessageBytes),
             maximumCalls: UInt32(clamping: limits.maximumCallsInFlight),
-            streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster, generation: generations?.own ?? [])
+            streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster, generation: generations?.own ?? [],
+            version: limits.wireVersion)
         sendUrgent(.init(type: .settings, stream: 0, head: .bytes(settings.head)))
     }
 
@@ -379,6 +380,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
                 return fail(refusal)
             }
             self.settings = settings.limits
+            outbox.wireVersion = min(settings.version, limits.wireVersion)
             if !isServer {
                 if !greets { sendSettings() }
                 ping()

@@ -104,17 +104,6 @@ struct SuccessionTests {
         #expect(Succession.isDrill(plan.mark))
     }
 
-    @Test("Release 0.4.0 finds only superseded generations in the bytes of one, and its own bytes are understood")
-    func bytes() throws {
-        let generation = ClusterGeneration(id: 9, attempt: 2, superseded: [5, 4])
-        #expect(ClusterGeneration(decoding: generation.encoded) == generation)
-        var reader = ByteReader(generation.encoded.dropFirst(10), of: "generations")
-        while let number = try? reader.take(UInt64.self) { #expect(number != generation.id) }
-        #expect(
-            ClusterGeneration(decoding: generation.encoded.dropLast(16))
-                == .init(id: 0, attempt: 2, superseded: [5, 4]))
-    }
-
     @Test("The records of a generation are no removed members, and outlast changes and the disk")
     func records() throws {
         let restored = try restore(Succession(supersedesSource: true), attempt: 2).configuration

@@ -231,8 +231,8 @@ struct ProtocolAttackTests {
         server.says = ServerAttack.settings
         var reasons: [String] = []
         for saysGoodbye in [true, false] {
-            // Settings and a request have arrived. The connection then ends at the end of a frame.
-            server.ends = (32 + 16 + 12 + 1, saysGoodbye)
+            // Settings of up to 44 bytes, a ping and a request have arrived. The connection then ends at the end of a frame.
+            server.ends = (44 + 24 + 16, saysGoodbye)
             let failure = try await server.serve { port in
                 await status {
                     let connection = try await lab.connect(purpose, tls: tls, to: port, at: RawTLS.host)

@@ -82,17 +82,36 @@ public final class ServerCall: Sendable {
     }
 
     /// Creates a form of a call that tells `observer` of its answer: nil for success.
-    package init(_ call: ServerCall, telling observer: @escaping @Sendable (RPCStatus?) -> Void) {
-        (share, original, span, isForwarded) = (nil, nil, nil, call.isForwarded)
-        (method, principal, request, stream) = (call.method, call.principal, call.request, call.stream)
-        (timeout, deadline) = (call.timeout, call.deadline)
+    package convenience init(_ call: ServerCall, telling observer: @escaping @Sendable (RPCStatus?) -> Void) {
+        self.init(call, request: call.request) { answer in
+            observer(answer.failure)
+            return answer
+        }
+    }
+
+    /// Creates a form of a call with another request, whose answer passes through `change`.
+    init(
+        _ call: ServerCall, request: [UInt8],
+        answering change: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Result<[UInt8], RPCStatus>
+    ) {
+        share = nil
+        original = nil
+        span = nil
+        isForwarded = call.isForwarded
+        method = call.method
+        principal = call.principal
+        self.request = request
+        stream = call.stream
+        timeout = call.timeout
+        deadline = call.deadline
         outbox = Outbox { command in
             guard case .answer(_, let answer) = command else { return false }
-            observer(answer.failure)
-            call.answer(answer)
+            call.answer(change(answer))
             return true
         }
     }
+
+    var wireVersion: WireVersion { outbox.wireVersion }
 
     deinit { releaseSlot() }
 

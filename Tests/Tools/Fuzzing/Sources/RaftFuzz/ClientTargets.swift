@@ -156,7 +156,7 @@ enum ClientTargets {
         Kind(GroupList.self, groups),
         Kind(GroupChange.self, .create("g", on: [1, 2, 3]), .move("g", from: 1, to: 4), .drain(true), .forget(2)),
         Kind(BackUpResponse.self, BackUpResponse(path: "/backup/a")),
-        Kind(HostBackupRequest.self, HostBackupRequest(.read, group: "g", body: [8, 1])),
+        Kind(BackupStep.self, BackupStep(group: "g", marks: [8, 1])),
         Kind(KnownGroups.self, KnownGroups(names: ["g", "h"], hosts: [1, 2])),
         Kind(ListAgendaRequest.self, ListAgendaRequest(isForEffects: true, limit: 9)),
         Kind(
@@ -327,7 +327,7 @@ extension ListGroupsRequest: ClientMessage {}
 extension GroupList: ClientMessage {}
 extension GroupChange: ClientMessage {}
 extension BackUpResponse: ClientMessage {}
-extension HostBackupRequest: ClientMessage {}
+extension BackupStep: ClientMessage {}
 extension KnownGroups: ClientMessage {}
 extension ListAgendaRequest: ClientMessage {}
 extension ListAgendaResponse: ClientMessage {}

@@ -19,7 +19,11 @@ enum HostTargets {
     // MARK: Messages
 
     private static let messages = Reader(
-        try exampleMessages().map { [$0] } + [exampleMessages()], decode: { try HostCodec.decode($0) },
+        try exampleMessages().map { [$0] } + [exampleMessages()],
+        decode: { input in
+            _ = try? HostCodec.decode(ReleasedWire.batch.fromReleased(input))
+            return try HostCodec.decode(input)
+        },
         encode: { HostCodec.encode($0) })
 
     private static func exampleMessages() throws -> [HostMessage] {

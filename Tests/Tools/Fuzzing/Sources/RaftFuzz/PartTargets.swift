@@ -54,13 +54,12 @@ enum PartTargets {
         [(request: [8, 1], span: TraceContext(trace: TraceID(high: 1, low: 2), span: 3, state: "a=b"))],
         decode: { try accepted(TraceField.split($0)) }, encode: { TraceField.adding($0.span, to: $0.request) })
 
-    private static let superseded = Reader([SupersededList.of(Successor([5, 6]))]) { input in
-        let receiver = Successor([])
-        SupersededList.deliver(input, from: try Principal(uri: "raft://prod/peer/1"), to: receiver)
-        let read = receiver.generation
-        _ = try accepted(read.superseded.first)
-        let isWhole = read.records.count <= Succession.maximumNamedCount
-        require(!isWhole || ClusterGeneration(decoding: SupersededList.of(receiver)) == read, "read as \(read)")
+    /// The details of a refused hello, in both versions of the wire.
+    private static let superseded = Reader([ClusterGeneration(id: 5, attempt: 2, superseded: [5, 6]).encoded]) {
+        input in
+        _ = HelloRefusal(decoding: input)
+        let read = try accepted(HelloRefusal(decoding: ReleasedWire.helloRefusal.fromReleased(input)))
+        require(HelloRefusal(decoding: read.encoded) == read, "read as \(read)")
     }
 
     /// An append whose entries are compressed, if the system has the library.
@@ -87,18 +86,4 @@ enum PartTargets {
         reader.append(&bytes)
         while let message = try reader.next() { require(message.count <= 4096, "a message has \(message.count) bytes") }
     }
-}
-
-/// Keeps the generations that it has last heard of.
-private final class Successor: SuccessionReceiver {
-    let hello = Hello(
-        cluster: "prod", node: 2, incarnation: Incarnation(rawValue: 7), bootstrap: 5, configuration: .zero)
-    private let generations: Locked<ClusterGeneration>
-
-    init(_ ids: [UInt64]) { generations = Locked(ClusterGeneration(id: 5, attempt: 2, superseded: ids)) }
-
-    var generation: ClusterGeneration { generations.withLock { $0 } }
-    func meet(_ peer: NodeID, of generation: ClusterGeneration) { generations.withLock { $0 = generation } }
-    func admit(_ hello: Hello) -> Admission { .accepted }
-    func receive(_ request: PeerRequest, reply: any ReplyPath) {}
 }
