@@ -56,7 +56,7 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
             tasks.addTask {
                 do { try await Program.run(on: host) } catch {
                     // Every host would meet the same hold at every start, and none would be left to end it.
-                    if (error as? RaftClientError)?.message.contains(Trap.remedy) == true {
+                    if (error as? RaftClientError)?.reason == .held {
                         return logger.error("run(on:) has ended until the next start, and the host serves on: \(error)")
                     }
                     guard Task.isCancelled else {

@@ -12,14 +12,18 @@ package struct ErrorDetail: Hashable, Sendable {
     /// The revision that the error is about: see ``RaftTransport/RPCStatus/init(compacted:_:)`` and
     /// ``RaftTransport/RPCStatus/init(future:_:)``. 0 for other errors.
     package var revision: UInt64
+    fileprivate var isHeld: Bool
 
     package var kind: RaftError.Code { RaftError.Code(named: code) }
 
-    package init(code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0) {
+    package init(
+        code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0, isHeld: Bool = false
+    ) {
         self.code = code
         self.outcome = outcome
         self.leader = leader
         self.revision = revision
+        self.isHeld = isHeld
     }
 
     package func encoded() -> [UInt8] {
@@ -34,6 +38,7 @@ package struct ErrorDetail: Hashable, Sendable {
         // An address in a configuration has at most 1024 bytes, so it fits.
         message.leader_address = arena.string(leader?.clientAddress ?? "")
         message.revision = revision
+        message.is_held = isHeld ? 1 : 0
         return ProtobufCodec.encode(message)
     }
 
@@ -48,7 +53,7 @@ package struct ErrorDetail: Hashable, Sendable {
                 outcome: message.pointee.outcome == RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED
                     ? .nothingHappened : .unknown,
                 leader: id == 0 ? nil : LeaderHint(id: NodeID(id), address: address.isEmpty ? nil : address),
-                revision: message.pointee.revision)
+                revision: message.pointee.revision, isHeld: message.pointee.is_held != 0)
         }
     }
 }
@@ -78,7 +83,8 @@ extension RPCStatus {
             case .corrupt: .dataLoss
             default: .internal
             }
-        let detail = ErrorDetail(code: error.code.description, outcome: error.outcome, leader: error.leader)
+        let detail = ErrorDetail(
+            code: error.code.description, outcome: error.outcome, leader: error.leader, isHeld: error.isHeld)
         self.init(code, error.message, details: detail.encoded())
     }
 
@@ -113,6 +119,12 @@ extension RPCStatus {
     package init(future revision: UInt64, _ reason: String) {
         let detail = ErrorDetail(code: "futureRevision", outcome: .nothingHappened, leader: nil, revision: revision)
         self.init(.outOfRange, reason, details: detail.encoded())
+    }
+
+    /// See `RaftError.isHeld`.
+    package var isHeld: Bool {
+        guard let detail else { return false }
+        return detail.isHeld || ReleasedWire.isHold(message)
     }
 
     /// The details that the node sent; nil if there are none or they cannot be decoded.

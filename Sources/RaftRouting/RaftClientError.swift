@@ -36,8 +36,15 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
 
         /// Nil if the node has named no reason.
         init?(_ status: RPCStatus) {
-            guard let name = status.detail?.code, name != "refused" else { return nil }
-            self.init(name)
+            if status.isRevocation {
+                self = .revoked
+            } else if status.isHeld {
+                self = .held
+            } else if let name = status.detail?.code, name != "refused" {
+                self.init(name)
+            } else {
+                return nil
+            }
         }
 
         /// The keys and values have reached the cluster's quota.
@@ -58,6 +65,10 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let futureRevision = Reason("futureRevision")
         /// Permissions were enabled while a command of a session was on its way. It can be repeated.
         public static let noCaller = Reason("noCaller")
+        /// A call like this one has trapped or hangs, so it is not run until the hold ends.
+        public static let held = Reason("held")
+        /// The certificate of the client or of the node is revoked.
+        public static let revoked = Reason("revoked")
         /// The node has failed with this code, as in `.node(.quorumAtRisk)`.
         public static func node(_ code: RaftError.Code) -> Reason { Reason(code.description) }
     }

@@ -85,7 +85,7 @@ struct ForwardReceiver: Sendable {
         let proposal: Proposal
         do throws(RaftError) {
             proposal = try applier.proposal(request, from: standing, answer)
-        } catch let error where error.code == .invalidConfiguration {
+        } catch let error where error.isHeld || error.code == .invalidConfiguration {
             return answer(.failure(error))
         } catch {
             note(Diagnostic(weight: .warning, text: Self.text(refusing: request, error.message)))

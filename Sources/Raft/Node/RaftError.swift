@@ -179,6 +179,17 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         contents = Contents(.corrupt, message, .nothingHappened, nil, corruption, cause: cause)
     }
 
+    private struct Hold {}
+
+    package init(
+        _ code: Code, _ message: String, outcome: Outcome = .nothingHappened, leader: LeaderHint? = nil, isHeld: Bool
+    ) {
+        contents = Contents(code, message, outcome, leader, cause: isHeld ? Hold() : nil)
+    }
+
+    /// Whether the call is held, because one like it has trapped or hangs: see `docs/library/traps.md`.
+    public var isHeld: Bool { contents.cause is Hold }
+
     package var corruption: Corruption? { contents.corruption }
     /// What the message says, as a value, for callers that need more than ``code``. It does not cross the network.
     package var cause: (any Sendable)? { contents.cause }

@@ -117,8 +117,12 @@ final class PendingSnapshot: PendingValue<SnapshotManifest>, @unchecked Sendable
 }
 
 extension RaftError {
-    static let snapshotAborted = RaftError(.snapshotFailed, "the snapshot is no longer needed")
-    static let snapshotUntimely = RaftError(.snapshotFailed, "the state machine cannot make a snapshot at the moment")
+    /// The cause of a snapshot that was given up, although nothing is wrong with it.
+    private struct Interruption {}
 
-    var isFaultOfSnapshot: Bool { message != Self.snapshotAborted.message && message != Self.snapshotUntimely.message }
+    static let snapshotAborted = RaftError(.snapshotFailed, "the snapshot is no longer needed", cause: Interruption())
+    static let snapshotUntimely = RaftError(
+        .snapshotFailed, "the state machine cannot make a snapshot at the moment", cause: Interruption())
+
+    var isFaultOfSnapshot: Bool { !(cause is Interruption) }
 }

@@ -183,11 +183,7 @@ struct CertRevoke: AsyncParsableCommand {
         let errors = answers.compactMap(\.result.failure)
         // The context refuses a node that the list revokes, as the other members now do.
         let isTaken = errors.count < answers.count
-        guard
-            let error = errors.first(where: {
-                !(isTaken && $0.code == .notAuthorized && $0.message.contains("revoked"))
-            })
-        else { return }
+        guard let error = errors.first(where: { !(isTaken && $0.reason == .revoked) }) else { return }
         let failure = Failure(error)
         let advice =
             (isTaken ? "the others pass the list on, but" : "no member has the list; repeat the command, but")

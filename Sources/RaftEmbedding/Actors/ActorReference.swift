@@ -49,9 +49,10 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         } catch {
             var error = error
             // A hold refuses the message before its key is looked up.
-            if key != nil, error.code == .refused, error.message.contains(Trap.remedy) {
+            if key != nil, error.code == .refused, error.reason == .held {
                 error = RaftClientError(
-                    .outcomeUnknown, "an earlier message with this key may have been applied; \(error.message)")
+                    .outcomeUnknown, "an earlier message with this key may have been applied; \(error.message)",
+                    reason: .held)
             }
             throw error.about(ActorNames.message(Message.name, to: Target.kind, id))
         }

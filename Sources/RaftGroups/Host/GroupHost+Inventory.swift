@@ -5,9 +5,23 @@ internal import Raft
 
 /// What a host has found out about the groups of which it has no replica.
 struct Inventory {
+    /// Why this host does not count for a group.
+    enum Lack: Equatable, CustomStringConvertible {
+        /// A read at the replica finds out when it has caught up.
+        case catchingUp
+        case other(String)
+
+        var description: String {
+            switch self {
+            case .catchingUp: "its replica is catching up"
+            case .other(let text): text
+            }
+        }
+    }
+
     struct Item {
         let name: String
-        let reason: String?
+        let reason: Lack?
     }
 
     /// The names that it has to ask about, or that their leaders expect here, with the reason. Those without one do not
@@ -38,7 +52,7 @@ extension GroupHost {
     /// Why a replica does not count; nil if it does.
     ///
     /// - Parameter grace: how long a sound replica may be without a leader.
-    func lack(of replica: Replica, _ summary: ReplicaSummary, now: Instant, grace: Duration) -> String? {
+    func lack(of replica: Replica, _ summary: ReplicaSummary, now: Instant, grace: Duration) -> Inventory.Lack? {
         if summary.hasEnded { return nil }
         // It has moved away, and is about to end.
         if !summary.isMember, replica.move == nil, replica.soundAt != nil { return nil }
@@ -53,26 +67,24 @@ extension GroupHost {
             // Groups begin, end and change their leaders all the time on sound hosts.
             if let soundAt = replica.soundAt, now - soundAt < grace, stopReason(of: replica.name) == nil { return nil }
             replica.isCaughtUp = false
-            return summary.role == .stopped ? "its replica does not run" : "it knows no leader"
+            return .other(summary.role == .stopped ? "its replica does not run" : "it knows no leader")
         }
         let reason = lack(ofLed: replica, summary)
         replica.soundAt = reason == nil ? now : nil
         return reason
     }
 
-    private func lack(ofLed replica: Replica, _ summary: ReplicaSummary) -> String? {
+    private func lack(ofLed replica: Replica, _ summary: ReplicaSummary) -> Inventory.Lack? {
         if replica.move != nil || summary.role == .learner && isPlanned(replica.name) {
-            return "its replica is being filled"
+            return .other("its replica is being filled")
         }
-        if let reason = summary.lackOfVote { return reason }
-        if summary.isFull { return "its disk is full" }
+        if let reason = summary.lackOfVote { return .other(reason) }
+        if summary.isFull { return .other("its disk is full") }
         if exchange(&replica.transport.hasReceivedSnapshot, with: false) { replica.isCaughtUp = false }
         // A group rests only when all members that answer have everything.
         if summary.isResting { replica.isCaughtUp = true }
-        return replica.isCaughtUp ? nil : Self.catchingUp
+        return replica.isCaughtUp ? nil : .catchingUp
     }
-
-    private static var catchingUp: String { "its replica is catching up" }
 
     /// Asks about what is in doubt, and returns in how many groups this host lacks something, and why it is not ready.
     func takeInventory(_ lacking: [Inventory.Item]) -> (count: Int, reason: String?) {
@@ -82,8 +94,9 @@ extension GroupHost {
             for name in settings.layout?.names ?? [] { inventory.noteCall(about: name) }
         }
         for name in inventory.open.keys where replicas[name] != nil { inventory.open.removeValue(forKey: name) }
-        let all = lacking + inventory.open.map(Inventory.Item.init)
-        if !inventory.open.isEmpty || !isOverloaded && lacking.contains(where: { $0.reason == Self.catchingUp }) {
+        let all =
+            lacking + inventory.open.map { Inventory.Item(name: $0.key, reason: $0.value.map(Inventory.Lack.other)) }
+        if !inventory.open.isEmpty || !isOverloaded && lacking.contains(where: { $0.reason == .catchingUp }) {
             inquire(all.sorted { $0.name < $1.name })
         }
         let counted = all.lazy.filter { $0.reason != nil }
@@ -105,7 +118,7 @@ extension GroupHost {
                 ask(about: item.name)
                 continue
             }
-            if item.reason == Self.catchingUp, !isOverloaded { read(replica) }
+            if item.reason == .catchingUp, !isOverloaded { read(replica) }
         }
     }
 

@@ -89,6 +89,7 @@ extension PeerCodec {
                 error.outcome == .unknown
                 ? RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_UNKNOWN
                 : RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED
+            body.is_held = error.isHeld ? 1 : 0
             body.leader_id = error.leader?.id.rawValue ?? 0
             body.leader_address = arena.string(error.leader?.address ?? "")
         }
@@ -112,14 +113,16 @@ extension PeerCodec {
             body.leader_id == 0
             ? nil : LeaderHint(id: NodeID(body.leader_id), address: address.isEmpty ? nil : address)
         let code = RaftError.Code.ofWrites.first { $0.description == name }
+        let text = ProtobufCodec.string(body.message).cut(toBytes: maximumTextBytes)
+        let isHeld = body.is_held != 0 || ReleasedWire.isHold(text)
         return ForwardReply(
             id: body.id,
             result: .failure(
                 RaftError(
-                    code ?? .outcomeUnknown, ProtobufCodec.string(body.message).cut(toBytes: maximumTextBytes),
+                    code ?? .outcomeUnknown, text,
                     // Unless the call certainly had no effect, its outcome is unknown.
                     outcome: body.outcome == RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED && code != nil
                         ? .nothingHappened : .unknown,
-                    leader: leader)))
+                    leader: leader, isHeld: isHeld)))
     }
 }

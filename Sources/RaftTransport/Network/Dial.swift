@@ -63,8 +63,10 @@ final class Dial: @unchecked Sendable {
         completion(result)
     }
 
-    private func fail(_ code: RPCStatus.Code, _ reason: String) {
-        finish(.failure(RPCStatus(code, "\(endpoint): \(reason)", wasSent: false)))
+    private func fail(_ code: RPCStatus.Code, _ reason: String, isRevocation: Bool = false) {
+        var status = RPCStatus(code, "\(endpoint): \(reason)", wasSent: false)
+        status.isRevocation = isRevocation
+        finish(.failure(status))
     }
 
     private func connect(_ timeout: Duration, _ expecting: @escaping @Sendable (Principal) -> String?) {
@@ -166,7 +168,7 @@ final class Dial: @unchecked Sendable {
         let side = ClientSide(
             refusalHint: " (the server does not accept certificate \(tls.principal) for \(purpose.rawValue)\(advice))"
         ) { [self] failure in
-            if let failure { fail(failure.code, failure.message) } else { ready() }
+            if let failure { fail(failure.code, failure.message, isRevocation: failure.isRevocation) } else { ready() }
         }
         let connection = Connection(
             outbox, on: eventLoop, principal: established.principal, isServer: false, greets: isEager,
@@ -188,7 +190,7 @@ final class Dial: @unchecked Sendable {
 
     fileprivate func failed(_ error: any Error) {
         guard let failure = error as? TLSFailure else { return fail(.unavailable, describe(error)) }
-        fail(failure.isCutOff ? .unavailable : .unauthenticated, failure.reason)
+        fail(failure.isCutOff ? .unavailable : .unauthenticated, failure.reason, isRevocation: failure.isRevocation)
     }
 }
 

@@ -71,6 +71,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private(set) var isEnded = false
     /// Whether the other side refused this side's certificate, with an alert before its first frame.
     private(set) var isRefused = false
+    /// Whether that alert said that the certificate is revoked.
+    private(set) var isRevoked = false
     /// Whether the other side has named another cluster.
     private(set) var isStranger = false
     /// Whether the other side ended the connection on purpose before its first frame. It sends that frame before it
@@ -263,6 +265,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         isBroken = failure.isCutOff
         // Only an alert is a refusal. A record that cannot be decrypted is not: calls may have reached the server.
         isRefused = settings == nil && failure.isAlert
+        isRevoked = isRefused && failure.isRevocation
         isUnread = isRefused
         fail(failure.reason)
     }

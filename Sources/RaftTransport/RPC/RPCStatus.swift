@@ -59,6 +59,8 @@ public struct RPCStatus: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the request may have reached the server. False only when it certainly did not: the call had no effect
     /// there and can safely be repeated on another server.
     public var wasSent: Bool
+    /// With `unauthenticated`: whether a certificate of the handshake is revoked. It is not transmitted.
+    package var isRevocation = false
 
     static let maximumMessageBytes = 1024
     static let maximumDetailBytes = 4096

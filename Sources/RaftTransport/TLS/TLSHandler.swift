@@ -17,6 +17,7 @@ struct TLSFailure: Error, CustomStringConvertible {
     var isCutOff = false
     /// Whether the other side has sent an alert.
     var isAlert = false
+    var isRevocation = false
     var description: String { reason }
 }
 
@@ -132,7 +133,11 @@ final class TLSHandler: ChannelDuplexHandler {
             handshake.take()?.succeed()
             announce(context)
         case .failed(let refusal):
-            fail(context, TLSFailure(reason: refusal.reason, rule: refusal.rule, isAlert: refusal.isAlert))
+            fail(
+                context,
+                TLSFailure(
+                    reason: refusal.reason, rule: refusal.rule, isAlert: refusal.isAlert,
+                    isRevocation: refusal.isRevocation))
         }
     }
 
@@ -188,7 +193,9 @@ final class TLSHandler: ChannelDuplexHandler {
                 context.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
                 return context.close(promise: nil)
             case .failed(let refusal):
-                return fail(context, TLSFailure(reason: refusal.reason, isAlert: refusal.isAlert))
+                return fail(
+                    context,
+                    TLSFailure(reason: refusal.reason, isAlert: refusal.isAlert, isRevocation: refusal.isRevocation))
             }
         }
     }

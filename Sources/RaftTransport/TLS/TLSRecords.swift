@@ -153,6 +153,7 @@ class TLSRecords: @unchecked Sendable {
         let isMissing = codes.contains(SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
         var found = TLSRefusal(isMissing ? .certificate : .tls, reason)
         found.isAlert = codes.contains { $0 >= SSL_AD_REASON_OFFSET && $0 < SSL_AD_REASON_OFFSET + 256 }
+        found.isRevocation = codes.contains(SSL_AD_REASON_OFFSET + SSL_AD_CERTIFICATE_REVOKED)
         return found
     }
 }

@@ -169,7 +169,7 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
             let code = X509_STORE_CTX_get_error(context)
             if session.material.trust.forgivesError(of: context) { return 1 }
             let refusal = TrustStore.explain(code, certificate)
-            session.refusal = TLSRefusal(refusal.rule, refusal.text)
+            session.refusal = TLSRefusal(refusal)
             return 0
         }
         guard depth == 0 else { return 1 }
@@ -195,7 +195,7 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
         }
         let verified = X509Certificate.all(in: chain)
         if let refusal = context.revocations.withLock({ $0.refusal(of: verified) }) {
-            return TLSRefusal(refusal.rule, refusal.text)
+            return TLSRefusal(refusal)
         }
         do throws(RaftError) {
             let principal = try material.identities.identify(certificate) { Array(verified.dropFirst()) }.principal

@@ -316,8 +316,9 @@ final class ClientSide: ConnectionSide {
         timer?.cancel()
         // The server's own reason, if it sent one, is more useful than the fact that it closed the connection.
         let reason = (goaway ?? reason) + (connection.isRefused ? refusalHint : "")
-        let unsent = RPCStatus(
+        var unsent = RPCStatus(
             connection.isRefused || connection.isStranger ? .unauthenticated : .unavailable, reason, wasSent: false)
+        unsent.isRevocation = connection.isRevoked
         connection.outbox.end(with: unsent)
         onReady?(unsent)
         onReady = nil

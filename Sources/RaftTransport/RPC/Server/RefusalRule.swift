@@ -34,10 +34,17 @@ struct TLSRefusal: Equatable {
     let reason: String
     /// Whether the other side has sent an alert.
     var isAlert = false
+    /// Whether either side has found a revoked certificate. The rule `revocation` also covers a missing list.
+    var isRevocation = false
 
     init(_ rule: RefusalRule, _ reason: String) {
         self.rule = rule
         self.reason = reason
+    }
+
+    init(_ refusal: TrustStore.Refusal) {
+        self.init(refusal.rule, refusal.text)
+        isRevocation = refusal.isRevoked
     }
 }
 
