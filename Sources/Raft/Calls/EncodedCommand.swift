@@ -4,6 +4,7 @@ package struct EncodedCommand: Sendable {
     package var envelope: [UInt8] = []
     package let bytes: [UInt8]
     package var requiredVersion: UInt32
+    package var requiredFeature: CommandFeature?
     package let session: SessionRequest?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.
     package var takesStoredReply = true

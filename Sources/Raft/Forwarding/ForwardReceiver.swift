@@ -59,7 +59,10 @@ struct ForwardReceiver: Sendable {
         "refused a write that node \(request.sender) forwarded for \(request.caller?.description ?? "its program"): \(reason)"
     }
 
-    func receive(_ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath) {
+    func receive(
+        _ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void
+    ) {
         let (id, sender, caller) = (request.id, request.sender, request.caller)
         @Sendable func answer(_ result: Result<[UInt8], RaftError>) {
             switch result {
@@ -84,8 +87,8 @@ struct ForwardReceiver: Sendable {
         }
         let proposal: Proposal
         do throws(RaftError) {
-            proposal = try applier.proposal(request, from: standing, answer)
-        } catch let error where error.isHeld || error.code == .invalidConfiguration {
+            proposal = try applier.proposal(request, from: standing, admitting: admit, answer)
+        } catch let error where error.isHeld || [.invalidConfiguration, .unsupportedByMembers].contains(error.code) {
             return answer(.failure(error))
         } catch {
             note(Diagnostic(weight: .warning, text: Self.text(refusing: request, error.message)))

@@ -17,8 +17,10 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     public static let standbys = ClusterVersion(rawValue: 4)
     /// Addresses with a part for members.
     package static let peerAddresses = standbys
+    /// Idempotency keys of actors, and all that release 0.6.0 writes anew.
+    package static let idempotencyKeys = ClusterVersion(rawValue: 5)
     /// The newest version that this program can read and write.
-    public static let newest = standbys
+    public static let newest = idempotencyKeys
 
     public static func < (a: ClusterVersion, b: ClusterVersion) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }

@@ -10,6 +10,8 @@ package struct NodeEnvironment: Sendable {
     package var needsPeerAddresses = false
     /// Nil unless the node is one of many groups on a host.
     package var share: HostShare?
+    /// Returns the members that ran a release before 0.5.0 when they last answered. A hello does not tell 0.4.0 from 0.5.0.
+    package var olderMembers: (@Sendable () -> Set<NodeID>)?
 
     // MARK: The data directory
 
@@ -36,6 +38,8 @@ package struct NodeEnvironment: Sendable {
     package var isWitness = false
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?
+    /// Set by the node.
+    var wantedVersion: WantedVersion?
     /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
     package var codesValues = false
     /// Set for applications and witnesses.

@@ -14,7 +14,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         package static let ofWrites: [Code] = [
             .notLeader, .overloaded, .outcomeUnknown, .deadlineExceeded, .stopped, .leaderChanged, .notAuthorized,
             .tooLarge, .sessionExpired, .replyDropped, .corrupt, .outOfSpace, .stateMachine, .storage,
-            .invariantViolated,
+            .invariantViolated, .unsupportedByMembers,
         ]
 
         /// This node is not the leader. ``RaftError/leader`` names the leader, if known. Nothing happened.

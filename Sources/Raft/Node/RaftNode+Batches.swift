@@ -41,6 +41,7 @@ extension RaftNode {
         var options = options
         options.session = command.session
         try check(options, requiredVersion: command.requiredVersion)
+        if let feature = command.requiredFeature { try handle.admit(feature) }
         let start = command.session == nil ? 0 : SessionRequest.headerSize
         let byteCount = start + command.envelope.count + command.bytes.count
         try check(payloadBytes: byteCount)

@@ -147,6 +147,7 @@ extension RaftNode {
     /// Checks and encodes a command. Every command takes this path.
     func encode(_ command: Machine.Command, _ options: ProposalOptions) throws(RaftError) -> [UInt8] {
         try check(options, requiredVersion: command.requiredVersion)
+        if let feature = command.requiredFeature { try handle.admit(feature) }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
         if settings.environment.dataForm != nil {

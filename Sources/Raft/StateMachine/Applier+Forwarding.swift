@@ -3,6 +3,7 @@ extension Applier {
     /// bytes that cannot be decoded must never enter the log.
     nonisolated func proposal(
         _ request: ForwardRequest, from standing: PeerStanding,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void,
         _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) throws(RaftError) -> Proposal {
         let payload = request.payload
@@ -10,6 +11,7 @@ extension Applier {
             if let refusal = traps?.refusal(of: bytes, Machine.Command.self) { throw refusal }
             func decode() throws {
                 let command = try Machine.Command(decoding: bytes)
+                if let feature = command.requiredFeature { try admit(feature) }
                 guard let check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>,
                     let reason = check.refusal(command, request, standing)
                 else { return }

@@ -13,6 +13,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     /// - Throws: ``RaftError/Code/corrupt`` if this state machine could not apply the bytes.
     func proposal(
         _ request: ForwardRequest, from standing: PeerStanding,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void,
         _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) throws(RaftError) -> Proposal
     /// Whether the state machine can make and restore snapshots.

@@ -21,11 +21,17 @@ public protocol ReplicatedCommand: Sendable {
     /// A command, or a field of one, that was added later returns the version that added it. It is refused with
     /// ``RaftError/Code/unsupportedByMembers`` until every member can apply it.
     var requiredVersion: UInt32 { get }
+
+    /// For the commands of this library. Leave it nil.
+    @_documentation(visibility: internal)
+    var requiredFeature: CommandFeature? { get }
 }
 
 extension ReplicatedCommand {
     public var isCertainlyDecodable: Bool { false }
     public var requiredVersion: UInt32 { 0 }
+    @_documentation(visibility: internal)
+    public var requiredFeature: CommandFeature? { nil }
 }
 
 /// A deterministic state machine. Every node applies the same commands to it in the same order.

@@ -34,6 +34,8 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
 
     private let peers: any PeerMemory
     private let forwards: ForwardReceiver?
+    private let olderMembers: (@Sendable () -> Set<NodeID>)?
+    private let wantedVersion: WantedVersion?
     private let ownElectionTimeout: Duration
     let watchers = Watchers()
     /// Who is told of a member that runs a successor of this cluster.
@@ -45,6 +47,8 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     ) {
         self.mailbox = mailbox
         self.forwards = forwards
+        olderMembers = settings.environment.olderMembers
+        wantedVersion = settings.environment.wantedVersion
         self.peers = peers
         ownElectionTimeout = settings.electionTimeout.lowerBound
         var hello = Hello(
@@ -356,7 +360,7 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
 
     func receive(_ request: PeerRequest, reply: any ReplyPath) {
         if case .forward(let write) = request {
-            forwards?.receive(write, from: standing(of: write.sender), reply: reply)
+            forwards?.receive(write, from: standing(of: write.sender), reply: reply, admitting: admit)
             return
         }
         // If the mailbox is full or closed, the request is lost, which Raft tolerates. Callers reach their limit first:
@@ -382,5 +386,20 @@ extension NodeHandle: SuccessionReceiver {
     func meet(_ peer: NodeID, of other: ClusterGeneration) {
         let isTrusted = published.withLock { !$0.hasEnded && $0.configuration?.member(peer)?.isWitness == false }
         if isTrusted, other.supersedes(generation) { successors(peer) }
+    }
+}
+
+extension NodeHandle {
+    /// Throws if a member could not read a command with this feature. Below the feature's version, it also asks for that.
+    func admit(_ feature: CommandFeature) throws(RaftError) {
+        let configuration: ClusterConfiguration? = withStatus { status in
+            // Only a leader hears of all members, so it decides about forwarded commands.
+            let isFollower = status.leader.map { $0.id != status.id } ?? false
+            return isFollower || status.clusterVersion >= feature.version ? nil : status.configuration
+        }
+        guard let configuration else { return }
+        let older = olderMembers?() ?? []
+        if let refusal = feature.refusal(in: configuration, older: older) { throw refusal }
+        wantedVersion?.raise(to: feature.version)
     }
 }

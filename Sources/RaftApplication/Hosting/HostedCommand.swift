@@ -83,6 +83,13 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         self.requiredVersion = requiredVersion
     }
 
+    public var requiredFeature: CommandFeature? {
+        switch content {
+        case .bare(let command), .command(let command, _, _): command.requiredFeature
+        case .upkeep, .repair, .mail: nil
+        }
+    }
+
     public var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable

@@ -61,9 +61,11 @@ extension MachineCall {
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
             throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
-        return EncodedCommand(
+        var encoded = EncodedCommand(
             try encode(command, decodedFrom: request.command), requiredVersion: command.requiredVersion,
             session: request.session)
+        encoded.requiredFeature = command.requiredFeature
+        return encoded
     }
 
     /// A client's own bytes must not enter the log. A decoder may accept what the encoder refuses, ignore a part that

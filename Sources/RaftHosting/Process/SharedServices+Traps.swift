@@ -6,8 +6,10 @@ internal import RaftStorage
 internal import RaftTransport
 
 extension SharedServices {
-    /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs.
+    /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs. Its nodes
+    /// also learn which members are too old for some of the program's commands.
     package func watchProgram(_ configuration: inout Configuration, hasGroups: Bool) throws(RaftError) {
+        configuration.environment.olderMembers = { [exchange = revocations.exchange] in exchange.olderMembers }
         let file = TrapFile(in: directory.path)
         let traps: [Trap]
         do { traps = try file.read() } catch {

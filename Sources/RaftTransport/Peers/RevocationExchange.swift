@@ -10,7 +10,7 @@ package import Raft
 /// second, and either side sends its lists again if they have changed.
 package final class RevocationExchange: Sendable {
     /// `raft.peer.v1.Revocations`.
-    private struct Message {
+    struct Message {
         /// The version of the other side that the sender has.
         var known: UInt64 = 0
         var version: UInt64
@@ -48,6 +48,7 @@ package final class RevocationExchange: Sendable {
 
     private let contexts: [TLSContext]
     private let logger: Logger
+    private let older = Locked<Set<NodeID>>([])
     private let cached = Locked(Own())
     private let start = Locked<(rules: FirstExchangeRules, done: Block?)>((FirstExchangeRules(), nil))
 
@@ -110,12 +111,21 @@ package final class RevocationExchange: Sendable {
 
     // MARK: Connections
 
+    /// The members that lacked this method when they last answered, and so run a release before 0.5.0. It is the first call on
+    /// each connection, so its answer arrives before any vote of that member.
+    package var olderMembers: Set<NodeID> { older.withLock { $0 } }
+
+    private func heard(_ member: NodeID?, isOlder: Bool) {
+        if let member { older.withLock { $0 = isOlder ? $0.union([member]) : $0.subtracting([member]) } }
+        noteStart { $0.heard(member) }
+    }
+
     func offer(in table: inout ServiceTable) {
         table.register(PeerMethods.revocations) { [self] call in
             do throws(RPCStatus) {
                 let request = try Message.decode(call.request)
                 learn(request.lists, from: call.principal)
-                noteStart { $0.heard(call.principal.node) }
+                heard(call.principal.node, isOlder: false)
                 let own = own
                 call.respond(
                     Message(version: own.version, lists: request.known == own.version ? [] : own.lists).encoded)
@@ -136,6 +146,7 @@ package final class RevocationExchange: Sendable {
     /// - Parameter sent: the own version that the other side has.
     private func ask(_ sockets: SocketSeries, known: UInt64, sent: UInt64) {
         let (own, socket, server) = (own, sockets.current, sockets.server)
+        let version = socket.outbox.wireVersion
         let isNew = own.version != sent
         let request = Message(known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [])
         let call = ClientCall(
@@ -145,7 +156,7 @@ package final class RevocationExchange: Sendable {
             // Earlier releases have no such method.
             let isOld = result.failure?.code == .unimplemented
             if let answer { learn(answer.lists, from: server) }
-            if answer != nil || isOld { noteStart { $0.heard(server.node) } }
+            if answer != nil || isOld { heard(server.node, isOlder: isOld && version == .first) }
             guard !isOld else { return }
             // After a change there, it may take lists that it has ignored before.
             let hasTaken = answer.map { isNew || $0.version == known } ?? false

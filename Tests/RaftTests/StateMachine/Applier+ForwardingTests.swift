@@ -25,7 +25,9 @@ struct ApplierForwardingTests {
         SessionRequest(session: SessionID(4), sequence: 9, lowestUnanswered: 3).encode(into: &bytes)
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
-        let proposal = try applier(Counter()).proposal(request(.sessionCommand, bytes), from: .voter) { result in
+        let proposal = try applier(Counter()).proposal(
+            request(.sessionCommand, bytes), from: .voter, admitting: { _ in }
+        ) { result in
             results.withLock { $0.append(result) }
         }
         #expect(proposal.kind == .sessionCommand && proposal.payload == bytes)
@@ -37,7 +39,9 @@ struct ApplierForwardingTests {
     func registration() throws {
         let hostile = SessionOperation.register(SessionLimits(sessions: .max, replies: .max, replyBytes: .max))
         let results = Results([])
-        let proposal = try applier(Counter()).proposal(request(.session, hostile.encoded), from: .voter) { result in
+        let proposal = try applier(Counter()).proposal(
+            request(.session, hostile.encoded), from: .voter, admitting: { _ in }
+        ) { result in
             results.withLock { $0.append(result) }
         }
         #expect(try SessionOperation(decoding: proposal.payload[...]) == .register(SessionLimits(Configuration(id: 1))))
@@ -53,7 +57,8 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
-        let proposal = try applier(Large()).proposal(request(.command, bytes), from: .voter) { result in
+        let proposal = try applier(Large()).proposal(request(.command, bytes), from: .voter, admitting: { _ in }) {
+            result in
             results.withLock { $0.append(result) }
         }
         try #require(proposal.call as? PendingOutput<[UInt8]>).succeed(Array(repeating: 1, count: 4 << 20))
@@ -73,7 +78,7 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let error = #expect(throws: RaftError.self) {
-            try applier(Plain()).proposal(request(.command, bytes), from: .voter) { _ in }
+            try applier(Plain()).proposal(request(.command, bytes), from: .voter, admitting: { _ in }) { _ in }
         }
         #expect(error?.message.contains("ReplicatedOutput") == true)
     }

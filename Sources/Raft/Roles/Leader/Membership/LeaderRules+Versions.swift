@@ -26,6 +26,9 @@ extension LeaderRules {
         if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
+        if let wanted = state.settings.environment.wantedVersion?.version, wanted <= common.cluster {
+            policy.version = max(policy.version, wanted)
+        }
         // The first version has no place for it.
         guard policy.version >= .places else { return }
         policy.applicationVersion = max(policy.applicationVersion, common.application)
@@ -35,7 +38,9 @@ extension LeaderRules {
     func completed(
         _ request: ConfigurationRequest, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) -> ConfigurationRequest {
-        guard case .version(let version, nil) = request else { return request }
+        guard case .version(let asked, nil) = request else { return request }
+        // Scripts ask for version 4 to raise that of their program, and the cluster may have gone beyond it by itself.
+        let version = asked >= .standbys ? max(asked, configuration.policy.version) : asked
         return .version(version, application: commonVersions(configuration, state)?.application)
     }
 

@@ -107,6 +107,32 @@ struct LeaderRulesVersionsTests {
         #expect(ask(.zone(2, "b"), desk).error == nil && policy(desk)?.version == .places)
     }
 
+    @Test("A command's version is reached once every member can read it, unless the version is held")
+    func wanted() {
+        let wanted = WantedVersion()
+        wanted.raise(to: .idempotencyKeys)
+        func version(beside third: ClusterVersion, raises: Bool = true) -> ClusterVersion? {
+            let desk = leader([2: Self.new, 3: .init(cluster: third, application: 2)]) {
+                $0.environment.wantedVersion = wanted
+                $0.raisesClusterVersion = raises
+            }
+            return policy(desk)?.version
+        }
+        #expect(version(beside: .newest) == .idempotencyKeys)
+        #expect(version(beside: .standbys) == .places)
+        #expect(version(beside: .newest, raises: false) == .first)
+    }
+
+    @Test("A script that asks for version 4 still works in a cluster that has gone beyond it")
+    func askingForFour() {
+        let desk = leader([2: Self.new, 3: Self.new]) { $0.raisesClusterVersion = false }
+        for version in [ClusterVersion.newest, .standbys] {
+            let caller = ask(.version(version), desk)
+            Places.pass(.ms(200), desk, answering: [2: .ms(1), 3: .ms(1)])
+            #expect(caller.answerCount == 1 && caller.error == nil && policy(desk)?.version == .newest)
+        }
+    }
+
     // MARK: Members that are too old
 
     private func appends(_ peer: NodeID, _ acts: [Act]) -> [AppendRequest] { LeaderRulesPeersTests.appends(peer, acts) }

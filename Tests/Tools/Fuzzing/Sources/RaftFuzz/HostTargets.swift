@@ -4,6 +4,7 @@ internal import RaftSimulation
 @testable internal import RaftEmbedding
 @testable internal import RaftGroups
 @testable internal import RaftStorage
+@testable internal import RaftTransport
 
 /// The messages, the log and the backups of hosts.
 enum HostTargets {

@@ -1,0 +1,45 @@
+internal import Synchronization
+
+/// Something in a command of this library that its older releases cannot read. A program's own commands have none, and use
+/// ``ReplicatedCommand/requiredVersion``.
+@_documentation(visibility: internal)
+public struct CommandFeature: Hashable, Sendable {
+    private enum Kind { case idempotencyKey }
+    private let kind: Kind
+
+    package static let idempotencyKey = CommandFeature(kind: .idempotencyKey)
+
+    /// From this version on, every member can read it, and no other can join.
+    var version: ClusterVersion {
+        switch kind {
+        case .idempotencyKey: .idempotencyKeys
+        }
+    }
+
+    /// The reason why it must not enter the log of a cluster below ``version``; nil if it may.
+    ///
+    /// - Parameter older: the members that run a release before 0.5.0.
+    func refusal(in configuration: ClusterConfiguration, older: Set<NodeID>) -> RaftError? {
+        switch kind {
+        case .idempotencyKey:
+            // Release 0.5.0 has keys without a version for them. Its clients go on sending them during an upgrade, and while
+            // the version is held.
+            guard let member = configuration.members.first(where: { older.contains($0.id) && !$0.isWitness }) else {
+                return nil
+            }
+            return RaftError(
+                .unsupportedByMembers,
+                "node \(member.id) runs a release before 0.5.0, which cannot read idempotency keys; upgrade it, or send the message without a key"
+            )
+        }
+    }
+}
+
+/// The highest cluster version that a command at this node has asked for. A leader raises the cluster to it.
+final class WantedVersion: Sendable {
+    private let number = Atomic(ClusterVersion.first.rawValue)
+
+    var version: ClusterVersion { ClusterVersion(rawValue: number.load(ordering: .relaxed)) }
+
+    func raise(to version: ClusterVersion) { _ = number.max(version.rawValue, ordering: .relaxed) }
+}
