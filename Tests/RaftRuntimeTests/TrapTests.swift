@@ -94,6 +94,7 @@ struct TrapTests {
                 #expect(try await node.propose(.init(amount: 2)) == total)
                 let error = await #expect(throws: RaftError.self) { try await node.propose(.init(amount: 0)) }
                 #expect(error?.message.contains("has trapped") == true)
+                #expect(error?.isHeld == true && error?.message.contains(Trap.remedy) == true)
             }
         }
         #expect(lab.warnings.withLock { $0.contains { $0.contains("is passed over, because") } })

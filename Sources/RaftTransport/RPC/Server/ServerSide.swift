@@ -154,9 +154,7 @@ final class ServerSide: ConnectionSide {
         case .success(let bytes):
             let maximum = Int(connection.settings?.maximumMessageBytes ?? 0)
             guard bytes.count <= maximum else {
-                let status = RPCStatus(
-                    .resourceExhausted, "the response has \(bytes.count) bytes; the caller accepts at most \(maximum)")
-                return answer(stream, .failure(status), connection)
+                return answer(stream, .failure(.responseTooLarge(bytes.count, maximum: maximum)), connection)
             }
             connection.send(
                 .init(type: .response, stream: stream, head: .length(of: bytes), body: bytes))
