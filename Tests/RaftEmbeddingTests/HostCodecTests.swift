@@ -1,9 +1,10 @@
+import Foundation
 import Raft
 import RaftGroups
-import RaftTransport
 import Testing
 
 @testable import RaftEmbedding
+@testable import RaftTransport
 
 @Suite("The messages between hosts")
 struct HostCodecTests {
@@ -22,7 +23,7 @@ struct HostCodecTests {
         var beat = HostBeat(address: "a:1", zone: "east")
         (beat.isStalled, beat.unreachable, beat.outdatedRun) = (true, [2, 300], 5)
         beat.disk = DiskState(id: 1, run: .max, openedAt: 3, position: 4)
-        beat.generation = HostGeneration(id: 1 << 48, superseded: [.max, 3])
+        beat.generation = HostGeneration(id: 1 << 48, attempt: 2, superseded: [.max, 3])
         (beat.leaderCount, beat.isDraining, beat.groupCount, beat.hasStalledGroup) = (12, true, 32, true)
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)
@@ -82,6 +83,27 @@ struct HostCodecTests {
         #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
     }
 
+    @Test(
+        "Questions, beats and answers have the bytes of release 0.5.0 in the first wire version, and are read from them"
+    )
+    func releasedBytes() throws {
+        let file = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "../Data/Compatibility/Protos/host-messages.txt")
+        let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
+        let samples = try Self.samples().filter { message in
+            switch message {
+            case .ask, .beat, .answer: true
+            default: false
+            }
+        }
+        try #require(lines.count == samples.count)
+        for (line, sample) in zip(lines, samples) {
+            let bytes = ReleasedWire.batch.toReleased(HostCodec.encode([sample]))
+            #expect(bytes.map { String(format: "%02x", $0) }.joined() == line, "\(sample)")
+            #expect(try HostCodec.decode(ReleasedWire.batch.fromReleased(bytes)).map { "\($0)" } == ["\(sample)"])
+        }
+    }
+
     @Test("The largest batch of small messages fits into the reader's budget")
     func largeBatch() throws {
         let reply = AppendReply(term: 3, stream: StreamID(rawValue: 4), sequence: 2, outcome: .accepted(through: 1))
@@ -124,6 +146,7 @@ struct HostCodecTests {
             for _ in 0...random.next() % 3 {
                 damaged[Int(random.next() % UInt64(damaged.count))] = UInt8(random.next() % 256)
             }
+            _ = ReleasedWire.batch.fromReleased(damaged)
             return (try? HostCodec.decode(damaged)) == nil
         }
         #expect((1000..<5000).contains(refusedCount))

@@ -15,6 +15,9 @@ struct ProtobufUseTests {
         var bytes: [UInt8]
     }
 
+    /// The names of the messages that this test has checked.
+    private let checked = Locked<Set<String>>([])
+
     private func watching<Value>(_ body: () throws -> Value) rethrows -> (value: Value, calls: [Call]) {
         var calls: [Call] = []
         let value = try withUnsafeMutablePointer(to: &calls) { calls in
@@ -43,6 +46,7 @@ struct ProtobufUseTests {
         #expect((packed.last?.bytes ?? []) + spliced == bytes, "\(name)")
         // A message is packed after those in its bytes fields, and unpacked before them.
         #expect(unpacked == packed.reversed())
+        checked.withLock { _ = $0.insert(name) }
         return packed
     }
 
@@ -53,6 +57,45 @@ struct ProtobufUseTests {
         case .forward(let write): write.payload
         case .vote, .heartbeat, .timeoutNow, .readIndex: []
         }
+    }
+
+    /// RaftServerTests and RaftRuntimeTests check that the registered methods are the declared ones.
+    @Test("That holds for the request and the response of each method that a member may call")
+    func everyMethod() throws {
+        try consensus()
+        try calls()
+        try otherCalls()
+        let methods = (PeerMethods.all + HostMethods.all + ClientMethods.all).filter { $0.method.roles.contains(.peer) }
+        try #require(methods.count > 20)
+        let known = checked.withLock { $0 }.union(["Empty", "InnerResponse"])
+        // Only members of the first wire version call `Backup`.
+        for declared in methods where declared.method != HostMethods.backup {
+            for message in [declared.request, declared.response] {
+                #expect(
+                    known.contains { message.hasSuffix("." + $0) }, "check \(message) of \(declared.method.name) here")
+            }
+        }
+    }
+
+    private func otherCalls() throws {
+        func mapped<Message: MappedMessage>(_ message: Message) throws {
+            try check("\(Message.self)", encode: message.encoded, decode: Message.init(decoding:))
+        }
+        let turn = RequestBackupTurnRequest(interval: .seconds(1), newestAge: nil, isWriting: true, isReady: true)
+        try mapped(turn)
+        try mapped(RequestBackupTurnResponse(through: 1))
+        try mapped(BackupStep(group: "g", marks: [1]))
+        try mapped(KnownGroups(names: ["g"], hosts: [1]))
+        try mapped(Shipment(parcels: [], forwards: true))
+        try check("MoveTicket", encode: { MoveTicket(number: 1).encoded }, decode: MoveTicket.init(decoding:))
+        try check("MarksResponse", encode: { MarksResponse(marks: [1]).encoded }, decode: MarksResponse.init(decoding:))
+        try check(
+            "ReleaseResponse", encode: { ReleaseResponse(outline: [1]).encoded },
+            decode: ReleaseResponse.init(decoding:))
+        try check(
+            "HelloRefusal", encode: { HelloRefusal.removed.encoded }, decode: { HelloRefusal(decoding: $0) as Any })
+        let lists = RevocationExchange.Message(version: 1, lists: [2])
+        try check("Revocations", encode: { lists.encoded }, decode: RevocationExchange.Message.decode)
     }
 
     @Test("On nodes and on hosts, only the entries are spliced in and out")

@@ -137,6 +137,16 @@ struct TidyTests {
         }
     }
 
+    /// This also covers the tables that no listener shows, such as those of a host's groups. RaftEtcd speaks etcd's protocol.
+    @Test("Methods come only from the generated tables")
+    func undeclaredMethods() {
+        for file in Self.sources where !file.path.contains("/Generated/") && !file.path.hasPrefix("Sources/RaftEtcd/") {
+            for (number, text) in file.code where Self.holds(text, "Method(") {
+                breach(file.path, number, "a method is made by hand", cure: "Declare it in Protos/services.")
+            }
+        }
+    }
+
     @Test("No lock holds a function directly")
     func lockedFunctions() {
         for file in Self.sources {

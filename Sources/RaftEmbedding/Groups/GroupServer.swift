@@ -12,7 +12,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
     let replicas: LocalReplicas<Node>
     private let clients: GroupClientService<Node>
     private let replays: HostReplayChecks
-    private let shared: SharedServices
+    let shared: SharedServices
     private let disk = ThreadLoop(name: "raft-disk")
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.

@@ -7,12 +7,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     let client: ClusterClient<Machine>
     /// Reads the certificates again, and reopens the audit log.
     package let reload: @Sendable (_ cause: String) -> Void
+    /// For tests: see `SharedServices.undeclaredMethods`.
+    let undeclaredMethods: @Sendable () -> [Method]?
     /// The calls that wait; nil once the host stops.
     private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
 
     init<Node>(_ server: GroupServer<Node>) where Node.Replicated == Machine {
         host = server.host
         reload = { [weak server] in server?.reload($0) }
+        undeclaredMethods = { [weak server] in server?.shared.undeclaredMethods }
         var options = RaftClientOptions()
         (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
         let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))

@@ -204,6 +204,11 @@ package final class SharedServices: Sendable {
     /// - Parameter cause: the reason for the reload, for the log.
     package func reloadCertificates(_ cause: String) { certificates.reload(cause) }
 
+    /// The served methods that Protos/services does not declare in this form: for tests.
+    package var undeclaredMethods: [Method] {
+        server.methods(notIn: PeerMethods.all + HostMethods.all + ClientMethods.all)
+    }
+
     /// Ends repeated work, backups and scrubbing.
     package func stopTasks() {
         for task in tasks.withLock({ exchange(&$0, with: []) }) { task.cancel() }

@@ -43,6 +43,7 @@ public final class NodeService: Sendable {
 
     /// All methods that the node serves, for members, clients and administrators.
     package var methods: [Method] { base.shared.server.methods }
+    package var undeclaredMethods: [Method] { base.shared.undeclaredMethods }
 
     /// Starts a node, and returns once it is running.
     ///

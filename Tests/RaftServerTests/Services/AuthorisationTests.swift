@@ -95,6 +95,7 @@ struct AuthorisationTests {
     func matrix() async throws {
         let service = try await service()
         let methods = service.methods
+        #expect(service.undeclaredMethods == [])
         #expect(Set(methods.map(\.name)) == Set(Self.rules.keys), "a method without a rule, or a rule without a method")
         for method in methods { #expect(method.roles == Self.rules[method.name], "\(method.name)") }
         for (role, names) in Self.limited {

@@ -184,6 +184,14 @@ public final class RPCServer: Sendable {
         return Purpose.ofCalls.flatMap { services[ApplicationProtocol($0)]?.table.methods ?? [] }
     }
 
+    /// The served methods that differ from all these declarations in id, name, roles or kind.
+    package func methods(notIn declarations: [MethodDeclaration]) -> [Method] {
+        let entries = state.withLock { $0.services }.values.flatMap(\.table.entries.values)
+        return entries.filter { entry in
+            !declarations.contains { $0.method == entry.method && $0.kind == entry.service.kind }
+        }.map(\.method)
+    }
+
     /// What the calls of all methods for which `isWanted` returns true have come to since this server was created.
     package func calls(where isWanted: (Method) -> Bool) -> CallSummary { metrics.summary(isWanted) }
 

@@ -16,6 +16,13 @@ public struct ServiceTable: Sendable {
         /// Like `unary`, but also receives the connection: for the hello between peers.
         case connected(@Sendable (ServerCall, Connection) -> Void)
         case connectedStream(@Sendable (RPCStream, Connection) -> Result<any RPCStreamHandler, RPCStatus>)
+
+        var kind: MethodDeclaration.Kind {
+            switch self {
+            case .unary, .connected: .unary
+            case .stream, .connectedStream: .stream
+            }
+        }
     }
     struct Entry: Sendable {
         let method: Method
