@@ -130,7 +130,7 @@ struct ActorTableTests {
         return calls.withLock { [$0.encodings, $0.decodings] }
     }
 
-    @Test("A table and its copies have the actors, snapshots and hashes of a dictionary", arguments: 1...8)
+    @Test("A table and its copies have the actors, snapshots and hashes of a dictionary", .exhaustive, arguments: 1...8)
     func model(seed: Int) throws {
         var (pair, random) = (try Pair(), SeededGenerator(seed: UInt64(seed)))
         var copy = pair
@@ -174,7 +174,7 @@ struct ActorTableTests {
         for each in [pair, other, earlier] { try each.expectSameActors(among: 0..<4) }
     }
 
-    @Test("Snapshots and digests on another thread see the actors of their moment")
+    @Test("Snapshots and digests on another thread see the actors of their moment", .exhaustive)
     func threads() async throws {
         var (pair, random) = (try Pair(count: 600), SeededGenerator(seed: 1))
         for _ in 0..<10 {

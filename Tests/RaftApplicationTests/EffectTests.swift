@@ -72,7 +72,7 @@ struct EffectTests {
     }
 
     @Test(
-        "Under random faults every acknowledged timer has its effect, and a seed repeats its run",
+        "Under random faults every acknowledged timer has its effect, and a seed repeats its run", .exhaustive,
         arguments: 1...4 as ClosedRange<UInt64>)
     func faults(seed: UInt64) throws {
         func run() throws -> [String] {

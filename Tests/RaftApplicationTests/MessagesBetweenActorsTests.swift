@@ -78,7 +78,7 @@ struct MessagesBetweenActorsTests {
         #expect(Set(firsts) == ["first", "secon"])
     }
 
-    @Test("A sender sees the backlog, and a loop delays no other message")
+    @Test("A sender sees the backlog, and a loop delays no other message", .exhaustive)
     func backlog() throws {
         let cluster = try TestCluster(Loft.self)
         try cluster.send(Fly.circle, to: "b")

@@ -36,7 +36,7 @@ struct TimerTests {
         #expect(try cluster.readEverywhere { $0.fired }.allSatisfy { $0 == ["early", "moved", "late"] })
     }
 
-    @Test("More timers than one entry fires all fire, and one that sets itself again cannot hold an entry")
+    @Test("More timers than one entry fires all fire, and one that sets itself again cannot hold an entry", .exhaustive)
     func many() throws {
         let cluster = try TestCluster { Reminders() }
         try cluster.propose(.setMany(2100))

@@ -64,6 +64,14 @@
                 "it needs optimized programs; `.ci/run optimized` runs it")
         }
 
+        /// For tests in the targets of a plain `swift test` that try thousands of cases, and so take many seconds.
+        public static var exhaustive: Self {
+            let variables = ProcessInfo.processInfo.environment
+            return .enabled(
+                if: variables["RAFT_TEST_TARGETS"] != nil || variables["RAFT_COMPATIBILITY"] != nil,
+                "`RAFT_TEST_TARGETS=all swift test` runs it")
+        }
+
         /// For tests that need loopback addresses other than 127.0.0.1.
         public static var loopbackRange: Self {
             .enabled(if: LoopbackRange.isAvailable, "this system has only one loopback address")

@@ -290,7 +290,7 @@ struct SharedLogTests {
         #expect(disk.byteCount < 100_000)
     }
 
-    @Test("A flipped bit is refused, stops one replica, or changes nothing")
+    @Test("A flipped bit is refused, stops one replica, or changes nothing", .exhaustive)
     func bitFlips() throws {
         let script = try Script(seed: 3)
         script.run(passes: 90)

@@ -78,7 +78,7 @@ struct TornTailTests {
     }
 
     @Test(
-        "A truncated last frame is removed; it counts as damage only if part of its last 8 bytes is there",
+        "A truncated last frame is removed; it counts as damage only if part of its last 8 bytes is there", .exhaustive,
         arguments: 0..<8)
     func everyByte(eighth: Int) throws {
         let (disk, model, frame) = try written()
