@@ -10,7 +10,46 @@ import Testing
     .timeLimit(.minutes(20)),
     .needs(variable: "RAFT_OLD_PROGRAMS", from: ".ci/run upgrade"))
 struct UpgradeTests {
-    private let folder = ProcessInfo.processInfo.environment["RAFT_OLD_PROGRAMS"] ?? ""
+    private static let folder = ProcessInfo.processInfo.environment["RAFT_OLD_PROGRAMS"] ?? ""
+    private let folder = Self.folder
+
+    @Test(
+        "Keys, messages between actors and backups work at every step, and a key then raises the version",
+        .enabled(if: FileManager.default.fileExists(atPath: "\(Self.folder)/ActorRelay"), "that release has no keys"))
+    func actors() async throws {
+        let old = "\(folder)/ActorRelay"
+        let new = "ReleasedActorRelay"
+        let hosts = try await ServedCluster.ofActors(old)
+        try await hosts.bootstrap([1, 2, 3])
+        try await hosts.untilEveryGroupLeads()
+        try await RecordedWork.startRunners(at: hosts)
+        var payments = 0
+        for (program, flags) in [(new, ["--hold-cluster-version"]), (old, []), (new, [])] {
+            for id in 1...3 {
+                // The first host of a round collects a backup from hosts of the other release.
+                let backup = id == 1 ? ["--backup", "backups", "--every", "4s"] : []
+                try await hosts.stop(id, id == 2 ? SIGKILL : SIGTERM)
+                if id == 1 { try await hosts.directory.shell("rm -rf backup backups && mkdir backups") }
+                hosts.program = program
+                try await hosts.start(id, data: "data-\(id)", options: ["--members", hosts.members] + flags + backup)
+                try await hosts.untilEveryGroupLeads()
+                if id == 1 { try await hosts.directory.keepBackup() }
+                payments += 1
+                for client in [old, new] {
+                    hosts.program = client
+                    #expect(try await RecordedWork.pay(payments, at: hosts) == payments)
+                }
+            }
+        }
+        let group = try await RecordedWork.group(of: "shop", kind: "till", at: hosts)
+        try await eventually("a key has raised the version") {
+            #expect(try await RecordedWork.pay(1, at: hosts) == 1)
+            return try await hosts.require("cluster", "version", "--group", group).hasPrefix("cluster version 5\n")
+        }
+        #expect(try await RecordedWork.total(at: hosts) == payments)
+        try await RecordedWork.expectEveryMessageOnce(at: hosts)
+        for id in 1...3 { try await hosts.stop(id, SIGKILL) }
+    }
 
     @Test("Hosts lose no acknowledged write")
     func hosts() async throws {
