@@ -784,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[18] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[19] =
 {
   {
     "address",
@@ -979,6 +979,18 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[18
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "cluster_version",
+    19,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, cluster_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -1006,9 +1018,10 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[18
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
   15,   /* field[15] = attempt */
+  16,   /* field[16] = cluster_version */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  16,   /* field[16] = generation */
+  17,   /* field[17] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
@@ -1019,7 +1032,7 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
   7,   /* field[7] = run */
-  17,   /* field[17] = superseded */
+  18,   /* field[18] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -1027,8 +1040,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[3 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 155, 16 },
-  { 0, 18 }
+  { 155, 17 },
+  { 0, 19 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1038,7 +1051,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  18,
+  19,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   3,  raft__host__v1__beat__number_ranges,

@@ -104,7 +104,7 @@ struct MessagesBetweenActorsTests {
         let cluster = try TestCluster(Loft.self, configure: { $0.environment.olderMembers = { older.withLock { $0 } } })
         let word = Pigeon.Word("hello")
         let refusal = #expect(throws: RaftError.self) { try cluster.send(word, to: "a", key: "k") }
-        #expect(refusal?.code == .unsupportedByMembers && refusal?.outcome == .nothingHappened)
+        #expect(refusal?.code == .unsupportedByMembers && refusal?.outcome == .unknown)
         #expect(try cluster.send(word, to: "a") == 1)
 
         // Node 9 is no member.

@@ -16,7 +16,7 @@ struct HostCodecTests {
     }
 
     /// One message of each kind.
-    static func samples() throws -> [HostMessage] {
+    static func samples(version: ClusterVersion = .newest) throws -> [HostMessage] {
         let founding = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:2")])
         let hello = Hello(
             cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
@@ -32,6 +32,7 @@ struct HostCodecTests {
         (report.generation, report.last, report.stopReason) = (6, LogID(term: 7, index: 8), "why")
         (report.isRecovering, report.isDamaged, report.wasDeleted) = (true, true, true)
         (report.stalled, report.progress, report.deletedNames) = ([2, 300], 7, ["a", "b"])
+        beat.version = version
         (beat.isRetired, beat.deletedCount) = (true, 3)
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
@@ -90,7 +91,7 @@ struct HostCodecTests {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../Data/Compatibility/Protos/host-messages.txt")
         let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
-        let samples = try Self.samples().filter { message in
+        let samples = try Self.samples(version: .standbys).filter { message in
             switch message {
             case .ask, .beat, .answer: true
             default: false

@@ -184,6 +184,10 @@ struct  Raft__Host__V1__Beat
    */
   uint32_t attempt;
   /*
+   * The newest cluster version that it can read. Missing in wire version 1.
+   */
+  uint32_t cluster_version;
+  /*
    * The fields below came with 0.5.0. It is to give up all its replicas.
    */
   protobuf_c_boolean is_retired;
@@ -194,7 +198,7 @@ struct  Raft__Host__V1__Beat
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close

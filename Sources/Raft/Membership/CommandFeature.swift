@@ -27,9 +27,11 @@ public struct CommandFeature: Hashable, Sendable {
             guard let member = configuration.members.first(where: { older.contains($0.id) && !$0.isWitness }) else {
                 return nil
             }
+            // The key is not looked up, so a leader of 0.5.0 may have applied an earlier message with it.
             return RaftError(
                 .unsupportedByMembers,
-                "node \(member.id) runs a release before 0.5.0, which cannot read idempotency keys; upgrade it, or send the message without a key"
+                "node \(member.id) runs a release before 0.5.0, which cannot read idempotency keys; upgrade it, and repeat the message",
+                outcome: .unknown
             )
         }
     }

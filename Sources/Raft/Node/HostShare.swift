@@ -34,6 +34,8 @@ package final class HostConditions: @unchecked Sendable {
     package var avoided: Set<NodeID> = []
     /// See ``HostTimers/percentage``.
     package var timeoutPercentage = 100
+    /// The newest cluster version that each other host is known to read.
+    package var versions: [NodeID: ClusterVersion] = [:]
 
     package init() {}
 }
@@ -92,6 +94,10 @@ package final class HostShare: @unchecked Sendable {
         self.rests = rests
         self.noticeDelay = noticeDelay
     }
+
+    /// A host that may be unable to read this version. Hosts outside a group read its configuration too: in answers, in backups
+    /// and after a move.
+    func host(below version: ClusterVersion) -> NodeID? { conditions.versions.filter { $0.value < version }.keys.min() }
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 

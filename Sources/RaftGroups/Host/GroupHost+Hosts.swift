@@ -26,6 +26,11 @@ extension GroupHost {
         connections.beat.disk = DiskState(
             id: directory.rawValue, run: max(random.next(), 1), openedAt: log.openedAt.rawValue,
             position: log.position.rawValue)
+        noteVersions()
+    }
+
+    private func noteVersions() {
+        conditions.versions = connections.peers.mapValues { $0.beat?.version ?? HostBeat.assumedVersion }
     }
 
     /// A service manager drops the settings of the first start once the process runs, which may be long before the other hosts
@@ -51,6 +56,7 @@ extension GroupHost {
         let isNew = metHosts[host] == nil || known.first?.run != disks.first?.run
         metHosts[host] = .init(address: beat.address, isListed: connections.listed[host] != nil, disks: disks)
         if isNew { memory[host: host] = metHosts[host] }
+        conditions.versions[host] = beat.version
         return true
     }
 
@@ -61,6 +67,7 @@ extension GroupHost {
         for peer in connections.sortedPeers where isDue || !peer.isReachable && !connections.isCalled(by: peer.id) {
             memory[host: peer.id] = metHosts[peer.id]
         }
+        noteVersions()
         passOnRetirements()
         if isStarted, connections.beatCount % Self.beatsPerRetirement == 0 { forgetRetiredHosts() }
         guard !memory.isDurable, isStarted, template.raisesClusterVersion,

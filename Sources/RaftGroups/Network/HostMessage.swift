@@ -52,6 +52,11 @@ package struct HostBeat: Hashable, Sendable {
     package var isRetired = false
     /// How many names of deleted groups it knows; see ``GroupRequest/listDeleted(from:)``.
     package var deletedCount = 0
+    /// The newest cluster version that it can read.
+    package var version = ClusterVersion.newest
+
+    /// What counts for a host that has named no version. Up to this one, only the members of a group have to read it.
+    package static let assumedVersion = ClusterVersion.standbys
 
     /// Whether it is a ``DamagedHost``, which has no directory.
     var waitsToRejoin: Bool { isStalled && disk == nil }

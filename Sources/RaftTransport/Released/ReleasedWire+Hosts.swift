@@ -45,6 +45,7 @@ extension ReleasedWire {
                 beat.superseded = arena.list(records)
                 beat.n_superseded = records.count
                 beat.attempt = 0
+                beat.cluster_version = 0
                 return ProtobufCodec.encode(beat)
             }
         },

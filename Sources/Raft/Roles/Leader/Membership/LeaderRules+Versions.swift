@@ -26,7 +26,10 @@ extension LeaderRules {
         if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
-        if let wanted = state.settings.environment.wantedVersion?.version, wanted <= common.cluster {
+        if let wanted = state.settings.environment.wantedVersion?.version, wanted > policy.version,
+            wanted <= common.cluster,
+            state.settings.environment.share?.host(below: wanted) == nil
+        {
             policy.version = max(policy.version, wanted)
         }
         // The first version has no place for it.
@@ -39,8 +42,9 @@ extension LeaderRules {
         _ request: ConfigurationRequest, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) -> ConfigurationRequest {
         guard case .version(let asked, nil) = request else { return request }
-        // Scripts ask for version 4 to raise that of their program, and the cluster may have gone beyond it by itself.
-        let version = asked >= .standbys ? max(asked, configuration.policy.version) : asked
+        // Scripts ask for a lower version to raise that of their program, and a key may have raised the cluster's meanwhile.
+        let current = configuration.policy.version
+        let version = current >= .idempotencyKeys && asked >= .places ? max(asked, current) : asked
         return .version(version, application: commonVersions(configuration, state)?.application)
     }
 
@@ -57,6 +61,12 @@ extension LeaderRules {
             return RaftError(
                 .invalidConfiguration,
                 "this needs cluster version \(version), and the cluster is held at version \(configuration.policy.version); raise it first (raft cluster version \(version)). Then no older release can be started on its data"
+            )
+        }
+        if let host = state.settings.environment.share?.host(below: version) {
+            return RaftError(
+                .invalidConfiguration,
+                "this needs cluster version \(version), which host \(host) cannot read, or has not said that it can; all hosts must be updated, and must answer"
             )
         }
         guard (commonVersions(configuration, state)?.cluster ?? .first) < version else { return nil }
