@@ -3,6 +3,8 @@ import Testing
 
 @testable import Raft
 
+private func anyFeature(_: CommandFeature) throws(RaftError) {}
+
 @Suite("The applier with forwarded writes")
 struct ApplierForwardingTests {
     private typealias Results = Locked<[Result<[UInt8], RaftError>]>
@@ -26,7 +28,7 @@ struct ApplierForwardingTests {
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
         let proposal = try applier(Counter()).proposal(
-            request(.sessionCommand, bytes), from: .voter, admitting: { _ in }
+            request(.sessionCommand, bytes), from: .voter, admitting: anyFeature
         ) { result in
             results.withLock { $0.append(result) }
         }
@@ -40,7 +42,7 @@ struct ApplierForwardingTests {
         let hostile = SessionOperation.register(SessionLimits(sessions: .max, replies: .max, replyBytes: .max))
         let results = Results([])
         let proposal = try applier(Counter()).proposal(
-            request(.session, hostile.encoded), from: .voter, admitting: { _ in }
+            request(.session, hostile.encoded), from: .voter, admitting: anyFeature
         ) { result in
             results.withLock { $0.append(result) }
         }
@@ -57,7 +59,7 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
-        let proposal = try applier(Large()).proposal(request(.command, bytes), from: .voter, admitting: { _ in }) {
+        let proposal = try applier(Large()).proposal(request(.command, bytes), from: .voter, admitting: anyFeature) {
             result in
             results.withLock { $0.append(result) }
         }
@@ -78,7 +80,7 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let error = #expect(throws: RaftError.self) {
-            try applier(Plain()).proposal(request(.command, bytes), from: .voter, admitting: { _ in }) { _ in }
+            try applier(Plain()).proposal(request(.command, bytes), from: .voter, admitting: anyFeature) { _ in }
         }
         #expect(error?.message.contains("ReplicatedOutput") == true)
     }
