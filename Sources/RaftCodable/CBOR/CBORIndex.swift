@@ -23,11 +23,12 @@ struct CBORIndex: ~Copyable {
         case map(count: Int, end: Int, isOrdered: Bool)
     }
 
-    let bytes: ArraySlice<UInt8>
+    // No property is a `let`: Swift 6.2.3 would then refuse the mutating call in the initializer.
+    private(set) var bytes: ArraySlice<UInt8>
     private(set) var tokens = UniqueBuffer<Token>()
     private(set) var texts = UniqueBuffer<String>()
     private var offset: Int
-    private let maximumDepth: Int
+    private var maximumDepth: Int
 
     /// - Throws: ``CBOR/Malformed`` unless the bytes are exactly one value, and ``CBOR/TooDeep``.
     init(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws {
