@@ -37,7 +37,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     var timers = TimerTable<Machine.Timer>()
     var effects = PendingEffects<Machine.Effect>()
     // Only actors use these three.
-    var mail = Mail()
+    var messageStore = MessageStore()
     var sender: ActorAddress?
     var keys = MessageKeys()
     private var requestCount: UInt32 = 0

@@ -38,7 +38,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
             switch command.content {
             case .bare, .command: nil
-            case .upkeep, .repair, .mail: "only the leader fires timers, finishes effects and delivers messages"
+            case .upkeep, .repair, .messages: "only the leader fires timers, finishes effects and delivers messages"
             }
         }
         // Commands that travel in a group would get no time.
@@ -185,9 +185,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
 
     /// Without one, only a node that holds all actors delivers their messages.
-    package func setCarrier(_ carrier: @escaping MailCarrier) { duties.courier.setCarrier(carrier) }
+    package func setCarrier(_ carrier: @escaping MailCarrier) { duties.sender.setCarrier(carrier) }
 
-    package var mailReceiver: (any MailReceiver)? { Machine.self is any HasMail.Type ? duties.courier.desk : nil }
+    package var batchReceiver: (any BatchReceiver)? { Machine.self is any HasMail.Type ? duties.sender.receiver : nil }
 
     /// Nil unless this node leads.
     package var agendaStatus: AgendaStatus? { duties.status }

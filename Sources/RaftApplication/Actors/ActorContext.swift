@@ -27,10 +27,10 @@ public struct ActorContext<Target: ReplicatedActor> {
     private(set) var timers: [(timer: Target.Timer, due: LeaderTime?)] = []
     private(set) var effects: [Target.Effect] = []
     /// Each with the reason why it cannot be sent, if there is one.
-    private(set) var letters: [(letter: Letter, fault: String?)] = []
-    var earlierMail: (outboxes: [Mail.Outbox], groupCount: Int)?
+    private(set) var messages: [(message: AddressedMessage, fault: String?)] = []
+    var earlierMessages: (outboxes: [MessageStore.Outbox], groupCount: Int)?
     private(set) var isRemoved = false
-    /// Whether there are timers, effects or letters. Asking the arrays would look up their types.
+    /// Whether there are timers, effects or messages. Asking the arrays would look up their types.
     private(set) var hasRequests = false
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
@@ -62,36 +62,38 @@ public struct ActorContext<Target: ReplicatedActor> {
 
     /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to
     /// the same receiver. If it cannot be, it comes back to ``ReplicatedActor/undelivered(_:in:)``.
-    public mutating func send(_ message: some ActorMessage, to id: String) { add(letter(message, to: id), fault: nil) }
+    public mutating func send(_ message: some ActorMessage, to id: String) {
+        add(addressed(message, to: id), fault: nil)
+    }
 
     /// Like ``send(_:to:)``, and this actor gets the reply as a message.
     public mutating func send<Answer: ActorReply<Target>>(_ message: Answer.Request, to id: String, reply: Answer.Type)
     {
-        var letter = letter(message, to: id)
-        letter.note = Array(Answer.name.utf8)[...]
+        var request = addressed(message, to: id)
+        request.note = Array(Answer.name.utf8)[...]
         let isListed = Target.messages.contains { $0 == Answer.self }
-        add(letter, fault: isListed ? nil : "its reply \(Answer.name) is not listed in the messages of \(Target.kind)")
+        add(request, fault: isListed ? nil : "its reply \(Answer.name) is not listed in the messages of \(Target.kind)")
     }
 
     /// The number of messages that this actor's group has sent to the group of another actor, and that are not known to have
     /// arrived. Those of the current message are not counted. Refuse new work while there are too many.
     public func backlog(to type: any ReplicatedActor.Type, _ id: String) -> Int {
-        guard let (outboxes, groupCount) = earlierMail else { return 0 }
-        let route = MailRoute(from: address, to: ActorAddress(kind: type.kind, id: id), groupCount: groupCount)
-        return outboxes[route]?.letters.count ?? 0
+        guard let (outboxes, groupCount) = earlierMessages else { return 0 }
+        let route = MessageRoute(from: address, to: ActorAddress(kind: type.kind, id: id), groupCount: groupCount)
+        return outboxes[route]?.messages.count ?? 0
     }
 
     private var address: ActorAddress { ActorAddress(kind: Target.kind, id: id) }
 
-    private func letter<Message: ActorMessage>(_ message: Message, to id: String) -> Letter {
-        Letter(
+    private func addressed<Message: ActorMessage>(_ message: Message, to id: String) -> AddressedMessage {
+        AddressedMessage(
             purpose: .message, requiredVersion: message.requiredVersion, sender: address,
             receiver: ActorAddress(kind: Message.Target.kind, id: id), name: type(of: message).name,
             body: message.stableBytes[...])
     }
 
-    private mutating func add(_ letter: Letter, fault: String?) {
-        letters.append((letter, fault))
+    private mutating func add(_ message: AddressedMessage, fault: String?) {
+        messages.append((message, fault))
         hasRequests = true
     }
 

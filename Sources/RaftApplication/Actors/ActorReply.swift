@@ -23,7 +23,8 @@ public protocol ActorReply<Target>: ActorMessage {
 extension ActorReply {
     public static var isOpenToClients: Bool { false }
 
-    init(in letter: Letter) throws {
-        self.init(try CodedValue.command(Request.self, from: letter.body), reply: try decodedOutput(from: letter.note))
+    init(in message: AddressedMessage) throws {
+        self.init(
+            try CodedValue.command(Request.self, from: message.body), reply: try decodedOutput(from: message.note))
     }
 }

@@ -72,7 +72,7 @@ extension ActorReport {
                 problem: failures[$0.id]?.reason.cut(toBytes: 1000))
         }
         (timerCount, effectCount) = (set.count, pending.count)
-        backlog = context.mail.backlog(of: ActorAddress(kind: kind, id: id.text))
+        backlog = context.messageStore.backlog(of: ActorAddress(kind: kind, id: id.text))
     }
 }
 

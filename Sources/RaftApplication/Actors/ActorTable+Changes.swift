@@ -52,10 +52,12 @@ extension ActorTable {
         (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
         if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
         (context.sender, context.isNew) = (outer.sender, cell.birth == outer.entry.index.rawValue)
-        if outer.mail.waitingCount > 0 { context.earlierMail = (outer.mail.outboxes, Service.groupCount) }
+        if outer.messageStore.waitingCount > 0 {
+            context.earlierMessages = (outer.messageStore.outboxes, Service.groupCount)
+        }
         let reply = body(&cell.state, &context)
-        // With a second reference, the next change would copy all timers or letters.
-        (context.earlierDueTime, context.earlierMail) = (nil, nil)
+        // With a second reference, the next change would copy all timers or messages.
+        (context.earlierDueTime, context.earlierMessages) = (nil, nil)
         outer.random = context.random
         if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
         if context.isRemoved { remove(id) }
@@ -81,13 +83,13 @@ extension ActorTable {
         }
         for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
         let (stamp, version) = (outer.stamp, outer.version)
-        for (letter, fault) in context.letters {
-            let receiver = fault == nil ? letter.receiver : letter.sender
-            let route = MailRoute(from: letter.sender, to: receiver, groupCount: Service.groupCount)
+        for (message, fault) in context.messages {
+            let receiver = fault == nil ? message.receiver : message.sender
+            let route = MessageRoute(from: message.sender, to: receiver, groupCount: Service.groupCount)
             if let fault {
-                outer.mail.sendBack(letter, because: fault, on: route, in: stamp)
+                outer.messageStore.sendBack(message, because: fault, on: route, in: stamp)
             } else {
-                outer.mail.send(letter, on: route, in: stamp, version: version)
+                outer.messageStore.send(message, on: route, in: stamp, version: version)
             }
         }
     }

@@ -10,7 +10,7 @@ public struct UndeliveredMessage: Sendable {
     public let reason: String
     private let body: ArraySlice<UInt8>
 
-    init(_ returned: Letter) {
+    init(_ returned: AddressedMessage) {
         (receiver, name, body) = (returned.sender, returned.name, returned.body)
         reason = String(decoding: returned.note, as: UTF8.self)
     }

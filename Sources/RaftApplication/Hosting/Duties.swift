@@ -40,7 +40,7 @@ final class Duties<Machine: Application>: Sendable {
         var checksTimeAt = Instant.zero
     }
 
-    let courier: Courier<Machine>
+    let sender: MessageSender<Machine>
     private weak let node: Node?
     private let loop: any Loop
     private let clock: NodeTime
@@ -58,12 +58,12 @@ final class Duties<Machine: Application>: Sendable {
         isOnHost = settings.environment.share != nil
         version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
-        courier = Courier(node, settings, logger: logger)
-        courier.onNews.set { [weak self] in self?.lookSoon() }
+        sender = MessageSender(node, settings, logger: logger)
+        sender.onNews.set { [weak self] in self?.lookSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
-            courier.lead(nil)
+            sender.lead(nil)
             if let term { catchUp(term) }
         }
     }
@@ -88,7 +88,7 @@ final class Duties<Machine: Application>: Sendable {
         guard var status = known else { return nil }
         let reading = clock.read()
         (status.offset, status.skews) = (reading.offset, reading.agreed.map(clock.skews) ?? [])
-        courier.addStatus(to: &status, time: reading.time)
+        sender.addStatus(to: &status, time: reading.time)
         return status
     }
 
@@ -110,11 +110,11 @@ final class Duties<Machine: Application>: Sendable {
         guard state.withLock({ $0.term == term }) else { return }
         node?.lookWithIndex(.linearizable, timeout: nil) { [self] machine, index in
             let rules = DutyRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
-            let mail = machine.context.mail
+            let messageStore = machine.context.messageStore
             state.withLock { state in
                 guard state.term == term else { return }
                 state.rules = rules
-                courier.lead((term, mail))
+                sender.lead((term, messageStore))
             }
             follow(term, machine, index)
         } failure: { [self] _ in
@@ -161,7 +161,7 @@ final class Duties<Machine: Application>: Sendable {
 
     private func act(on machine: borrowing HostedApplication<Machine>) {
         act(on: machine.context)
-        courier.act(on: machine)
+        sender.act(on: machine)
     }
 
     private func act(on context: ApplicationContext<Machine>) {

@@ -93,10 +93,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             context.begin(id, at: time, for: nil)
             try context.apply(repair)
             return HostedOutput(content: .upkeep)
-        case .mail(let time, let entry):
+        case .messages(let time, let entry):
             context.begin(id, at: time, for: nil)
-            let receipt = try context.apply(entry, to: &application, office)
-            return HostedOutput(content: receipt.map { .receipt($0) } ?? .upkeep)
+            let acknowledgement = try context.apply(entry, to: &application, office)
+            return HostedOutput(content: acknowledgement.map { .acknowledgement($0) } ?? .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             context.effects.finish(done)
@@ -130,11 +130,11 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
         defer { office?.onSnapshot(()) }
         return StateSnapshot { [context] sink in
-            if !context.mail.isEmpty || !context.keys.isEmpty {
-                try sink(MailSections.header[...])
-                try MailSections.put(context.mail.marks.encoded, into: sink)
-                try MailSections.put(context.mail.encodedLetters, into: sink)
-                try MailSections.put(context.keys.encoded, into: sink)
+            if !context.messageStore.isEmpty || !context.keys.isEmpty {
+                try sink(DeliverySections.header[...])
+                try DeliverySections.put(context.messageStore.progress.encoded, into: sink)
+                try DeliverySections.put(context.messageStore.encodedMessages, into: sink)
+                try DeliverySections.put(context.keys.encoded, into: sink)
             }
             let agenda = Agenda(
                 time: context.now.nanoseconds, timers: context.timers.records, effects: context.effects.records)
@@ -148,10 +148,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         context = ApplicationContext()
-        if office != nil, try MailSections.begins(&contents) {
-            let marks = try MailMarks(decoding: MailSections.take(from: &contents)[...])
-            context.mail = try Mail(marks, letters: MailSections.take(from: &contents)[...])
-            context.keys = try MessageKeys(decoding: MailSections.take(from: &contents)[...])
+        if office != nil, try DeliverySections.begins(&contents) {
+            let marks = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
+            context.messageStore = try MessageStore(marks, messages: DeliverySections.take(from: &contents)[...])
+            context.keys = try MessageKeys(decoding: DeliverySections.take(from: &contents)[...])
         }
         if try contents.take(Self.header.count, keeping: true) == Self.header {
             var front = ByteReader(
@@ -178,7 +178,7 @@ extension HostedApplication: CodedStateWrapper {
             try container.encode(context.now.nanoseconds, forKey: .time)
             try container.encode(context.timers.records, forKey: .timers)
             try container.encode(context.effects.records, forKey: .effects)
-            if !context.mail.isEmpty { try container.encode(context.mail.digest, forKey: .messages) }
+            if !context.messageStore.isEmpty { try container.encode(context.messageStore.digest, forKey: .messages) }
             if !context.keys.isEmpty { try container.encode(context.keys.digest, forKey: .keys) }
         }
     }
@@ -201,7 +201,7 @@ extension HostedCommand: ProgramValue {
     package var programValue: any Sendable {
         switch content {
         case .bare(let command), .command(let command, _, _): command
-        case .mail(_, let entry): entry.text
+        case .messages(_, let entry): entry.text
         default: "timers fire and effects end"
         }
     }

@@ -8,7 +8,7 @@ enum Envelope {
         case command = 1
         case upkeep = 2
         case repair = 16
-        case mail = 17
+        case messages = 17
     }
 
     /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
@@ -72,7 +72,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         /// Fires the timers that are due, and forgets effects.
         case upkeep(LeaderTime, done: [EffectID])
         case repair(LeaderTime, AgendaRepair)
-        case mail(LeaderTime, MailEntry)
+        case messages(LeaderTime, DeliveryEntry)
     }
 
     let content: Content
@@ -86,14 +86,14 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     public var requiredFeature: CommandFeature? {
         switch content {
         case .bare(let command), .command(let command, _, _): command.requiredFeature
-        case .upkeep, .repair, .mail: nil
+        case .upkeep, .repair, .messages: nil
         }
     }
 
     public var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
-        case .upkeep, .repair, .mail: true
+        case .upkeep, .repair, .messages: true
         }
     }
 
@@ -107,8 +107,8 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             Envelope.begin(.repair, in: &bytes)
             bytes.put(time.nanoseconds)
             repair.encode(into: &bytes)
-        case .mail(let time, let entry):
-            Envelope.begin(.mail, in: &bytes)
+        case .messages(let time, let entry):
+            Envelope.begin(.messages, in: &bytes)
             bytes.put(time.nanoseconds)
             entry.encode(into: &bytes)
         case .upkeep(let time, let done):
@@ -133,7 +133,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             let caller = try Envelope.caller(from: &rest)
             content = .command(try Command(decoding: rest.rest), time, caller: caller)
         case .repair: content = .repair(time, try AgendaRepair(decoding: rest.rest))
-        case .mail: content = .mail(time, try MailEntry(decoding: rest.rest))
+        case .messages: content = .messages(time, try DeliveryEntry(decoding: rest.rest))
         case .upkeep:
             var done: [EffectID] = []
             while !rest.rest.isEmpty {
@@ -152,7 +152,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         case output(Output, caller: String?)
         case upkeep
         /// Never stored or forwarded.
-        case receipt(MailReceipt)
+        case acknowledgement(Acknowledgement)
     }
 
     let content: Content
@@ -162,7 +162,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
     func output(for caller: String?) throws(RaftError) -> Output {
         switch content {
         case .bare(let output), .output(let output, caller): return output
-        case .output, .upkeep, .receipt: throw Envelope.foreignSession
+        case .output, .upkeep, .acknowledgement: throw Envelope.foreignSession
         }
     }
 
@@ -172,14 +172,14 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         case .output(let output, let caller):
             Envelope.beginOutput(for: caller, in: &bytes)
             output.encode(into: &bytes)
-        case .upkeep, .receipt: Envelope.begin(.upkeep, in: &bytes)
+        case .upkeep, .acknowledgement: Envelope.begin(.upkeep, in: &bytes)
         }
     }
 
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         switch try Envelope.open(bytes) {
         case nil: content = .bare(try Output(decoding: bytes))
-        case (.upkeep, _)?, (.repair, _)?, (.mail, _)?: content = .upkeep
+        case (.upkeep, _)?, (.repair, _)?, (.messages, _)?: content = .upkeep
         case (.command, var rest)?:
             let caller = try Envelope.caller(from: &rest)
             content = .output(try Output(decoding: rest.rest), caller: caller)

@@ -36,9 +36,9 @@ extension HostedCommand: ReplacedWhenSkipped {
             HostedCommand(.repair(time, .giveUp(id, reason: nil)), requiredVersion: 0).encode(into: &bytes)
             return bytes
         }
-        if case .mail(let time, .delivery(let delivery))? = entry?.content {
+        if case .messages(let time, .delivery(let delivery))? = entry?.content {
             var bytes: [UInt8] = []
-            HostedCommand(.mail(time, .delivery(delivery.skipped)), requiredVersion: 0).encode(into: &bytes)
+            HostedCommand(.messages(time, .delivery(delivery.skipped)), requiredVersion: 0).encode(into: &bytes)
             return bytes
         }
         guard case .upkeep(let time, let done)? = entry?.content else { return nil }

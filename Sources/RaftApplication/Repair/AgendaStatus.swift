@@ -10,7 +10,7 @@ package struct AgendaStatus: Sendable {
     var hasPerformer = true
     /// Of the messages between actors: those that are not known to have arrived, and those that could not be delivered.
     package var messageCount = 0, returnedMessageCount = 0
-    var mailProblems: [String] = []
+    var deliveryProblems: [String] = []
 
     /// Well above the tolerance, because a late answer makes a clock seem behind.
     static let notableSkew = Duration.seconds(5)
@@ -34,7 +34,7 @@ package struct AgendaStatus: Sendable {
     }
 
     package var problems: [String] {
-        var lines = mailProblems + timeProblems
+        var lines = deliveryProblems + timeProblems
         if let (id, failure) = failures.min(by: { $0.key < $1.key }) {
             lines.append(
                 "failing effects: \(failures.count); see `raft effect list`. The oldest is \(id), after attempt \(failure.count): \(failure.reason)"

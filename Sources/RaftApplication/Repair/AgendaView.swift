@@ -46,7 +46,7 @@ package struct AgendaView<Machine: Application>: Sendable {
     /// - Parameter done: gets the error, or nil once the entry is applied.
     package func carryOut(_ order: Order, done: @escaping @Sendable (RaftError?) -> Void) {
         switch order {
-        case .retryReplies, .dropReplies: if context.mail.held.isEmpty { return done(nil) }
+        case .retryReplies, .dropReplies: if context.messageStore.held.isEmpty { return done(nil) }
         default: break
         }
         let entry: Entry
@@ -71,8 +71,8 @@ package struct AgendaView<Machine: Application>: Sendable {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
             return .upkeep(.unstamped, done: context.effects.report([id], through: context.entry.index))
-        case .retryReplies: return .mail(.unstamped, .retry)
-        case .dropReplies: return .mail(.unstamped, .drop)
+        case .retryReplies: return .messages(.unstamped, .retry)
+        case .dropReplies: return .messages(.unstamped, .drop)
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
             guard context.timers.heldCount > 0 else { throw Self.refusal("no timer is held") }

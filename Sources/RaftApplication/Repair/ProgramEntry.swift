@@ -31,7 +31,7 @@ package struct ProgramEntry {
             let ids = done.filter { EffectNote($0) == nil }.map(\.description).joined(separator: " ")
             content = .own("fire the due timers" + (done.isEmpty ? "" : "; effects done: \(ids)"))
             self.time = time
-        case .mail(let time, let entry):
+        case .messages(let time, let entry):
             content = .own(entry.text)
             self.time = time
         case .repair(let time, let repair):

@@ -75,8 +75,8 @@ extension HostedCommand: NamedCommand {
         guard case (let kind, var rest)? = try? Envelope.open(bytes) else {
             return TrapSubject(bytes, of: Command.self)
         }
-        if case .delivery(let own)? = try? MailEntry(command: bytes), own.refusal == nil {
-            return (try? Letter(decoding: own.letter))?.subject
+        if case .delivery(let own)? = try? DeliveryEntry(command: bytes), own.refusal == nil {
+            return (try? AddressedMessage(decoding: own.message))?.subject
         }
         guard kind == .command, (try? rest.take(Int64.self)) != nil else {
             return TrapSubject(.timer, key: "", text: "an entry for timers and effects")

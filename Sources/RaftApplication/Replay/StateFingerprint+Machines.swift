@@ -29,7 +29,9 @@ extension HostedApplication: HasAgenda {
             fingerprinter.add(context.timers.records, as: "(timers)")
             fingerprinter.add(context.effects.records, as: "(effects)")
         }
-        if office != nil { fingerprinter.add(context.mail.isEmpty ? 0 : context.mail.digest, as: "(messages)") }
+        if office != nil {
+            fingerprinter.add(context.messageStore.isEmpty ? 0 : context.messageStore.digest, as: "(messages)")
+        }
         return application
     }
 }

@@ -18,7 +18,7 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     /// What waits for an operator.
     var problem: String? { get }
     /// Nil unless it holds actors.
-    var mailReceiver: (any MailReceiver)? { get }
+    var batchReceiver: (any BatchReceiver)? { get }
 
     /// - Parameter encode: for outputs that are not stored.
     func propose(
@@ -39,7 +39,7 @@ extension RaftNode: ServingNode {
     package var raft: RaftNode<Machine> { self }
     package var gauges: [String: Double] { [:] }
     package var problem: String? { nil }
-    package var mailReceiver: (any MailReceiver)? { nil }
+    package var batchReceiver: (any BatchReceiver)? { nil }
 
     package func propose(
         _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,

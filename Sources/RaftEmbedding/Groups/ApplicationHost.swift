@@ -16,7 +16,7 @@ public final class ApplicationHost<Machine: Application>: Sendable {
 
         func serve(_ node: ApplicationNode<Machine>) {
             node.setCarrier(carry)
-            node.mailReceiver?.setRelay(relay)
+            node.batchReceiver?.setRelay(relay)
         }
     }
     private let carrier = Locked<Carrier?>(nil)

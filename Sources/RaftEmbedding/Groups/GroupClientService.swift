@@ -48,8 +48,8 @@ final class GroupClientService<Node: ServingNode>: Sendable {
         guard let (node, loop) = replicas.serving(request.group), node.raft.gate.refusal == nil,
             node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
         else { return redirect(call, from: request.group) }
-        if forHost, request.method == HostMethods.deliver.id, let receiver = node.mailReceiver {
-            return Shipment.serve(call, request.request, to: receiver, on: loop)
+        if forHost, request.method == HostMethods.deliver.id, let receiver = node.batchReceiver {
+            return DeliverRequest.serve(call, request.request, to: receiver, on: loop)
         }
         guard let method = ClientMethods.ofGroups.first(where: { $0.id == request.method }) else {
             throw RPCStatus(.unimplemented, "a group has no method \(request.method) for \(call.principal)")

@@ -22,7 +22,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private var hasLayout = false
     private var roll: [NodeID]?
     /// The hosts that keep each group's snapshot of one moment; empty if the groups do not depend on each other.
-    private var cut: [String: (host: NodeID, marks: MailMarks)] = [:]
+    private var cut: [String: (host: NodeID, marks: DeliveryProgress)] = [:]
     private var gaps: [String] = []
     private var saved: [String] = []
     private var deleted: [String] = []
@@ -132,7 +132,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
             let earlier = try marks(of: leaders, after: HostMethods.pauseMessages, within: Self.callTimeout),
             let marks = try marks(of: leaders, after: HostMethods.keepSnapshot, within: Self.buildTimeout)
         else { return }
-        guard let gaps = MailMarks.gaps(in: marks, after: earlier) else {
+        guard let gaps = DeliveryProgress.gaps(in: marks, after: earlier) else {
             throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")
         }
         for (leader, own) in zip(leaders, marks) { cut[leader.group] = (leader.host, own) }
@@ -142,7 +142,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     /// Has all leaders take a step at once, and returns their marks in order. Nil if one of them is too old for it.
     private func marks(
         of leaders: [(group: String, host: NodeID)], after step: Method, within timeout: Duration
-    ) throws -> [MailMarks]? {
+    ) throws -> [DeliveryProgress]? {
         typealias Answers = [Int: Result<[UInt8], RPCStatus>]
         let answers: Answers = try onHostLoop(within: timeout) { [service] done in
             let all = Locked<Answers>([:])
@@ -163,7 +163,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
                 RaftError(.unavailable, "group \(name) on host \(leader): \($0.message)")
             }
             .get()
-            return try MailMarks(decoding: MarksResponse(decoding: bytes).marks[...])
+            return try DeliveryProgress(decoding: MarksResponse(decoding: bytes).marks[...])
         }
     }
 

@@ -158,7 +158,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.serve(clients: clients.table)
         wire.serve(HostMethods.inGroup, clients.serveHost)
-        let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.mailReceiver }
+        let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.batchReceiver }
         backupService.offer()
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })

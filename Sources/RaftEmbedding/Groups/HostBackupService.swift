@@ -12,16 +12,18 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     /// The snapshot that each host is reading.
     private let readings = Locked<[NodeID: SnapshotReads]>([:])
     /// The snapshots of one moment that wait until the host reads them.
-    private let cuts = Locked<[Cut: (reader: any SnapshotReader, marks: MailMarks, loop: any Loop)]>([:])
+    private let cuts = Locked<[Cut: (reader: any SnapshotReader, marks: DeliveryProgress, loop: any Loop)]>([:])
     private struct Cut: Hashable {
         let caller: NodeID
         let group: String
     }
-    private let mail: @Sendable (_ group: String) -> (any MailReceiver)?
+    private let messageStore: @Sendable (_ group: String) -> (any BatchReceiver)?
 
-    init(_ host: GroupHost<Machine>, _ wire: HostWire, mail: @escaping @Sendable (String) -> (any MailReceiver)?) {
+    init(
+        _ host: GroupHost<Machine>, _ wire: HostWire, messageStore: @escaping @Sendable (String) -> (any BatchReceiver)?
+    ) {
         (self.host, self.wire) = (host, wire)
-        self.mail = mail
+        self.messageStore = messageStore
     }
 
     var generation: UInt64? { host.generation.id }
@@ -121,7 +123,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                 guard let piece = request.read else { throw RPCStatus(.invalidArgument, "the field read is missing") }
                 read(piece, for: caller, reply)
             case HostMethods.readMarks:
-                try receiver(of: request.group).marks { reply($0.map(\.response).mapError { RPCStatus($0) }) }
+                try receiver(of: request.group).progress { reply($0.map(\.response).mapError { RPCStatus($0) }) }
             case HostMethods.pauseMessages:
                 try receiver(of: request.group).pause { reply($0.map(\.response).mapError { RPCStatus($0) }) }
             case HostMethods.keepSnapshot: try cut(request.group, for: caller, reply)
@@ -148,11 +150,11 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     private func build(_ name: String, for caller: NodeID, _ reply: @escaping Reply) {
         guard let group = host.group(name) else { return reply(.failure(RPCStatus(.notFound, "it has no replica"))) }
-        let hasActors = mail(name) != nil
+        let hasActors = messageStore(name) != nil
         @Sendable func begin(_ built: Result<SnapshotManifest, RaftError>) {
             do {
                 let id = try built.get().id
-                guard try !hasActors || MailMarks(in: group.snapshots.reader(of: id)).isEmpty else {
+                guard try !hasActors || DeliveryProgress(in: group.snapshots.reader(of: id)).isEmpty else {
                     throw RaftError(
                         .invalidConfiguration,
                         "its actors have begun to send each other messages, so the next backup saves all groups at once; every host needs 0.5.0 for that"
@@ -173,8 +175,8 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         }
     }
 
-    private func receiver(of name: String) throws(RPCStatus) -> any MailReceiver {
-        guard let receiver = mail(name) else { throw RPCStatus(.notFound, "it has no replica") }
+    private func receiver(of name: String) throws(RPCStatus) -> any BatchReceiver {
+        guard let receiver = messageStore(name) else { throw RPCStatus(.notFound, "it has no replica") }
         return receiver
     }
 
@@ -184,7 +186,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         @Sendable func keep(_ built: Result<SnapshotManifest, RaftError>) {
             do {
                 let reader = try group.snapshots.reader(of: built.get().id)
-                let marks = try MailMarks(in: reader)
+                let marks = try DeliveryProgress(in: reader)
                 cuts.withLock { $0[key] = (reader, marks, group.reads) }
                 // The caller may never come back.
                 host.loop.after(
@@ -221,6 +223,6 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     }
 }
 
-extension MailMarks {
+extension DeliveryProgress {
     fileprivate var response: [UInt8] { MarksResponse(marks: encoded).encoded }
 }

@@ -58,8 +58,8 @@ extension SimulatedMember where Machine: Application {
                 loop.after(.milliseconds(20), Block { ended(error) })
             })
         let delays = Locked(RandomSource(seed: parts.seed))
-        node.setCarrier { [loop = parts.loops.loop, receiver = node.mailReceiver] _, entries, done in
-            // Half of the parcels are slow, so that one route often overtakes several others.
+        node.setCarrier { [loop = parts.loops.loop, receiver = node.batchReceiver] _, entries, done in
+            // Half of the batches are slow, so that one route often overtakes several others.
             let delay = delays.withLock { $0.next() % ($0.next() % 2 == 0 ? 5 : 500) }
             loop.after(.milliseconds(delay), Block { receiver?.receive(entries, on: loop, done) })
         }

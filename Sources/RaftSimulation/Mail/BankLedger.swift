@@ -1,5 +1,5 @@
 /// What the clients of a ``MailSimulation`` have ordered. It judges the accounts by what they have written down, and knows
-/// nothing of routes, positions or receipts.
+/// nothing of routes, positions or acknowledgements.
 struct BankLedger {
     struct Transfer {
         let sender: String

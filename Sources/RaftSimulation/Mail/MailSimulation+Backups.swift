@@ -14,7 +14,7 @@ extension MailSimulation {
     struct Saved {
         let manifest: SnapshotManifest
         let bytes: [UInt8]
-        let marks: MailMarks
+        let marks: DeliveryProgress
     }
 
     /// Makes a backup under full load. The first attempts may have an election during their pause.
@@ -33,25 +33,27 @@ extension MailSimulation {
 
     private func makeCut(withElection: Bool) throws -> [Saved]? {
         let leaders = groups.indices.compactMap { leader(of: $0) }
-        guard let earlier: [MailMarks] = try ask(leaders, { $0.node.mailReceiver?.pause($1) }) else { return nil }
+        guard let earlier: [DeliveryProgress] = try ask(leaders, { $0.node.batchReceiver?.pause($1) }) else {
+            return nil
+        }
         if withElection {
             say("an election during the pause")
             faultCount += 1
             pick(leaders).node?.leadership.transfer { _ in }
         }
         let saved: [Saved]? = try ask(leaders) { process, done in
-            process.node.mailReceiver?.saveAndResume { [snapshots = process.snapshots] built in
+            process.node.batchReceiver?.saveAndResume { [snapshots = process.snapshots] built in
                 do {
                     let reader = try snapshots.reader(of: built.get().id)
                     var contents = SnapshotContents(reader)
-                    let (bytes, marks) = (try contents.all(), try MailMarks(in: reader))
+                    let (bytes, marks) = (try contents.all(), try DeliveryProgress(in: reader))
                     done(.success(Saved(manifest: reader.manifest, bytes: bytes, marks: marks)))
                 } catch {
                     done(.failure(RaftError(error, or: .storage)))
                 }
             }
         }
-        guard let saved, let gaps = MailMarks.gaps(in: saved.map(\.marks), after: earlier) else {
+        guard let saved, let gaps = DeliveryProgress.gaps(in: saved.map(\.marks), after: earlier) else {
             say("the snapshots are not one moment")
             return nil
         }

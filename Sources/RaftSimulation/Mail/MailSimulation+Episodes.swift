@@ -95,7 +95,7 @@ extension MailSimulation {
         }
     }
 
-    /// Every member of the receiver's group traps at a credit. Others of its parcel would trap as well.
+    /// Every member of the receiver's group traps at a credit. Others of its batch would trap as well.
     private func passOverCredits() throws {
         let accounts = Array(SimulatedBank.accounts.joined())
         let receiver = pick(accounts)
@@ -125,7 +125,7 @@ extension MailSimulation {
                 try pass(milliseconds: pick([300, 1200]))
             } else {
                 stop(groups[index].members)
-                // No parcel outlasts the time that an operator needs.
+                // No batch outlasts the time that an operator needs.
                 try pass(milliseconds: 1600)
             }
             survivor.crash(losingPower: chance(50))

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftApplication
 
-/// Runs a bank whose accounts are in three separate groups, and send each other money. The nodes, their couriers, backups,
+/// Runs a bank whose accounts are in three separate groups, and send each other money. The nodes, their senders, backups,
 /// restores and recoveries are the library's; the hosts between them are simulated. The same seed gives the same run.
 ///
 /// It checks M1 to M5 of docs/internals/invariants.md.
@@ -23,7 +23,7 @@ package final class MailSimulation: @unchecked Sendable {
     var ledger = BankLedger()
     /// The number of payments in 100 ticks.
     var load = 0
-    /// How many parcels and receipts in 100 meet each kind of fault.
+    /// How many batches and acknowledgements in 100 meet each kind of fault.
     var mishaps = 0
     /// Counts the restores. Hosts of different generations refuse each other.
     var generation = 0
@@ -136,7 +136,7 @@ package final class MailSimulation: @unchecked Sendable {
         try pay(from: pick(accounts), (0..<pick([1, 1, 3])).map { _ in (pick(kinds), pick(accounts)) })
     }
 
-    /// Loses, delays and repeats parcels and receipts. A parcel may also lose one entry, as when a full node refuses it.
+    /// Loses, delays and repeats batches and acknowledgements. A batch may also lose one entry, as when a full node refuses it.
     private func carrier(for sender: ProcessLifetime) -> MailCarrier {
         { [unowned self, generation] group, entries, done in
             guard sender.isAlive else { return }
@@ -150,7 +150,7 @@ package final class MailSimulation: @unchecked Sendable {
                 else { return }
                 var entries = entries
                 if entries.count > 1, chance(mishaps) { entries.remove(at: pick(Array(entries.indices))) }
-                process.node.mailReceiver?.receive(entries, on: process.loops[0]) {
+                process.node.batchReceiver?.receive(entries, on: process.loops[0]) {
                     [self, life = process.lifetime] answer in
                     guard life.isAlive else { return }
                     travel(to: sender) {

@@ -4,41 +4,44 @@ internal import RaftCodable
 extension ActorGroup: HasMail {
     var holdsAllGroups: Bool { index == nil }
 
-    static func requiredVersion(of letter: Letter) throws -> UInt32 {
-        try ActorID.check(letter.receiver.id)
-        let kind = try ActorCatalog.of(Service.self).kind(named: letter.receiver.kind)
-        guard letter.purpose != .returned else { return letter.requiredVersion }
-        let message = try letter.message(for: kind.handler(named: letter.name))
+    static func requiredVersion(of message: AddressedMessage) throws -> UInt32 {
+        try ActorID.check(message.receiver.id)
+        let kind = try ActorCatalog.of(Service.self).kind(named: message.receiver.kind)
+        guard message.purpose != .returned else { return message.requiredVersion }
+        let decoded = try message.decoded(for: kind.handler(named: message.name))
         // A reply becomes a message only here, so its sender could not ask it.
-        guard letter.purpose == .reply else { return letter.requiredVersion }
-        guard message.requiredVersion <= Service.version else {
+        guard message.purpose == .reply else { return message.requiredVersion }
+        guard decoded.requiredVersion <= Service.version else {
             throw RaftError(
                 .unsupportedByMembers,
-                "it needs version \(message.requiredVersion), and the service has version \(Service.version)")
+                "it needs version \(decoded.requiredVersion), and the service has version \(Service.version)")
         }
-        return message.requiredVersion
+        return decoded.requiredVersion
     }
 
-    mutating func receive(_ letter: Letter, on route: MailRoute, in context: inout ApplicationContext<Self>) throws {
-        let (kind, id) = (try catalog.kind(named: letter.receiver.kind), ActorID(letter.receiver.id))
-        guard letter.purpose != .returned else {
-            return try tables[kind.position].undelivered(UndeliveredMessage(letter), to: id, in: &context)
+    mutating func receive(
+        _ message: AddressedMessage, on route: MessageRoute, in context: inout ApplicationContext<Self>
+    ) throws {
+        let (kind, id) = (try catalog.kind(named: message.receiver.kind), ActorID(message.receiver.id))
+        guard message.purpose != .returned else {
+            return try tables[kind.position].undelivered(UndeliveredMessage(message), to: id, in: &context)
         }
-        let handler = try kind.handler(named: letter.name)
-        context.sender = letter.sender
-        let reply = try tables[kind.position].apply(try letter.message(for: handler), by: handler, to: id, in: &context)
+        let handler = try kind.handler(named: message.name)
+        context.sender = message.sender
+        let reply = try tables[kind.position].apply(
+            try message.decoded(for: handler), by: handler, to: id, in: &context)
         context.sender = nil
-        guard letter.purpose == .message, !letter.note.isEmpty else { return }
-        let answer = Letter(
-            purpose: .reply, sender: letter.receiver, receiver: letter.sender,
-            name: String(decoding: letter.note, as: UTF8.self), body: letter.body, note: reply.stableBytes[...])
+        guard message.purpose == .message, !message.note.isEmpty else { return }
+        let answer = AddressedMessage(
+            purpose: .reply, sender: message.receiver, receiver: message.sender,
+            name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...])
         let stamp = context.stamp
-        context.mail.post(answer, on: route.reversed, in: stamp)
+        context.messageStore.post(answer, on: route.reversed, in: stamp)
     }
 }
 
-extension Letter {
-    fileprivate func message(for handler: ActorHandler) throws -> any ActorMessage {
+extension AddressedMessage {
+    fileprivate func decoded(for handler: ActorHandler) throws -> any ActorMessage {
         guard purpose == .reply else { return try CodedValue.command(handler.type, from: body) }
         guard let type = handler.type as? any ActorReply.Type else {
             throw RaftError(.corrupt, "\(handler.type) is no ActorReply")
@@ -72,7 +75,7 @@ extension ActorHandler.Reply {
     }
 }
 
-extension MailRoute {
+extension MessageRoute {
     init(from sender: ActorAddress, to receiver: ActorAddress, groupCount: Int) {
         self.init(
             source: UInt8(truncatingIfNeeded: groupOfActor(sender.kind, sender.id, among: groupCount)),

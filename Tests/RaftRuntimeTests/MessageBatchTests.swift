@@ -46,28 +46,28 @@ private enum Inboxes: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-@Suite("Parcels on their way to a leader", .loopbackRange, .timeLimit(.minutes(20)))
-struct ShipmentTests {
-    private func job(_ sizes: [Int]) -> ShipmentQueue.Job {
-        ShipmentQueue.Job(parcel: Parcel(entries: sizes.map { Array(repeating: 7, count: $0) })) { _ in }
+@Suite("Batches on their way to a leader", .loopbackRange, .timeLimit(.minutes(20)))
+struct MessageBatchTests {
+    private func job(_ sizes: [Int]) -> BatchQueue.Job {
+        BatchQueue.Job(batch: MessageBatch(entries: sizes.map { Array(repeating: 7, count: $0) })) { _ in }
     }
 
-    private func sizes(_ jobs: [ShipmentQueue.Job]?) -> [[Int]]? { jobs?.map { $0.parcel.entries.map(\.count) } }
+    private func sizes(_ jobs: [BatchQueue.Job]?) -> [[Int]]? { jobs?.map { $0.batch.entries.map(\.count) } }
 
-    @Test("A lone parcel leaves at once, and those that have waited leave together, in order")
+    @Test("A lone batch leaves at once, and those that have waited leave together, in order")
     func together() {
-        var queue = ShipmentQueue()
+        var queue = BatchQueue()
         #expect((1...5).map { sizes(queue.add(job([$0]))) } == [[[1]], [[2]], nil, nil, nil])
         #expect((1...3).map { _ in sizes(queue.ended()) } == [[[3], [4], [5]], nil, nil])
         #expect((6...8).map { sizes(queue.add(job([$0]))) } == [[[6]], [[7]], nil])
     }
 
-    @Test("A shipment stays within its limits, but takes any single parcel")
+    @Test("A request stays within its limits, but takes any single batch")
     func limits() {
-        var queue = ShipmentQueue()
-        let (entryCount, bytes) = ShipmentQueue.maximumShipment
+        var queue = BatchQueue()
+        let (entryCount, bytes) = BatchQueue.maximumRequest
         let many = Array(repeating: 1, count: entryCount)
-        for parcel in [[1], [1], [bytes + 1], [bytes - 1], [1], [1], many] { _ = queue.add(job(parcel)) }
+        for batch in [[1], [1], [bytes + 1], [bytes - 1], [1], [1], many] { _ = queue.add(job(batch)) }
         #expect((1...5).map { _ in sizes(queue.ended()) } == [[[bytes + 1]], [[bytes - 1], [1]], [[1]], [many], nil])
     }
 
@@ -97,40 +97,41 @@ struct ShipmentTests {
         }
     }
 
-    private func letter(_ purpose: Letter.Purpose, _ body: [UInt8]) -> Letter {
+    private func message(_ purpose: AddressedMessage.Purpose, _ body: [UInt8]) -> AddressedMessage {
         let actor = ActorAddress(kind: Inbox.kind, id: "a")
-        return Letter(purpose: purpose, sender: actor, receiver: actor, name: Note.name, body: body[...])
+        return AddressedMessage(purpose: purpose, sender: actor, receiver: actor, name: Note.name, body: body[...])
     }
 
-    private func entries(_ letters: [Letter], after count: UInt64 = 0) -> [[UInt8]] {
-        zip(count..., letters).map { number, letter in
+    private func entries(_ messages: [AddressedMessage], after count: UInt64 = 0) -> [[UInt8]] {
+        zip(count..., messages).map { number, message in
             let entry = LogID(term: 1, index: 5)
             let delivery = Delivery(
-                route: MailRoute(source: 1, destination: 0), origin: 1, round: 0,
-                previous: number == 0 ? MailPosition() : MailPosition(entry: entry, number: number), entry: entry,
-                isOldest: number == 0, letter: letter.encoded[...])
-            return MailEntry.delivery(delivery).command
+                route: MessageRoute(source: 1, destination: 0), origin: 1, round: 0,
+                previous: number == 0 ? MessagePosition() : MessagePosition(entry: entry, number: number), entry: entry,
+                isOldest: number == 0, message: message.encoded[...])
+            return DeliveryEntry.delivery(delivery).command
         }
     }
 
-    /// Returns how many letters of the route have arrived afterwards.
-    private func deliver(_ letters: [Letter], after count: UInt64 = 0, to node: Node) async throws -> UInt64 {
-        let entries = entries(letters, after: count)
-        let (desk, loop) = (try #require(node.mailReceiver), ThreadLoop(name: "decoding"))
+    /// Returns how many messages of the route have arrived afterwards.
+    private func deliver(_ messages: [AddressedMessage], after count: UInt64 = 0, to node: Node) async throws -> UInt64
+    {
+        let entries = entries(messages, after: count)
+        let (receiver, loop) = (try #require(node.batchReceiver), ThreadLoop(name: "decoding"))
         defer { loop.stop() }
-        let receipt = try await withCheckedThrowingContinuation { task in
-            loop.post(Block { desk.receive(entries, on: loop) { task.resume(with: $0) } })
+        let acknowledgement = try await withCheckedThrowingContinuation { task in
+            loop.post(Block { receiver.receive(entries, on: loop) { task.resume(with: $0) } })
         }
-        var bytes = ByteReader(receipt[...], of: "receipt")
-        return try bytes.takeReceipt().last.number
+        var bytes = ByteReader(acknowledgement[...], of: "acknowledgement")
+        return try bytes.takeAcknowledgement().last.number
     }
 
-    @Test("A host that does not lead takes a parcel to the leader, if its sender asks for that")
+    @Test("A host that does not lead takes a batch to the leader, if its sender asks for that")
     func passingOn() async throws {
         let (lab, ip) = (try RuntimeLab(nodes: 1...3), "127.24.\(Int.random(in: 0...255)).\(Int.random(in: 1...254))")
         let addresses = Dictionary(uniqueKeysWithValues: (1...3).map { (NodeID($0), "\(ip):2401\($0)") })
         let hosts = Locked<[NodeID: ActorHost<Inboxes>]>([:])
-        let parcel = Parcel(entries: entries([letter(.message, Note(isSlow: false).stableBytes)]))
+        let batch = MessageBatch(entries: entries([message(.message, Note(isSlow: false).stableBytes)]))
         try await withThrowingDiscardingTaskGroup { tasks in
             defer { tasks.cancelAll() }
             for (id, address) in addresses {
@@ -144,50 +145,50 @@ struct ShipmentTests {
                     }
                 }
             }
-            try await eventually("a receipt through a follower", limit: Self.patience) {
+            try await eventually("a acknowledgement through a follower", limit: Self.patience) {
                 let followers = hosts.withLock { $0.values }.filter {
                     (try? $0.application.group("actors-0-of-1"))?.status.role == .follower
                 }
                 guard followers.count == 2 else { return false }
                 let router = followers[0].application.client(of: "actors-0-of-1").router
                 func call(forwards: Bool) async -> BatchResponse? {
-                    let request = Shipment(parcels: [parcel], forwards: forwards).encoded()
+                    let request = DeliverRequest(batches: [batch], forwards: forwards).encoded()
                     return try? await router.ask(
                         followers[1].id.endpoint, HostMethods.deliver, request, .seconds(20),
                         decode: BatchResponse.init(decoding:))
                 }
                 guard await call(forwards: false) == nil,
-                    case .success(let receipt)? = await call(forwards: true)?.results.first
+                    case .success(let acknowledgement)? = await call(forwards: true)?.results.first
                 else { return false }
-                var bytes = ByteReader(receipt[...], of: "receipt")
-                return try bytes.takeReceipt().last.number == 1
+                var bytes = ByteReader(acknowledgement[...], of: "acknowledgement")
+                return try bytes.takeAcknowledgement().last.number == 1
             }
         }
     }
 
     @Test("A leader checks a slow message only once, so that handing over meanwhile cannot block its route for good")
     func slowDecoder() async throws {
-        let letters = [true, false].map { letter(.message, Note(isSlow: $0).stableBytes) }
+        let messages = [true, false].map { message(.message, Note(isSlow: $0).stableBytes) }
         try await leader { node, _ in
-            let arrivedCount = try await deliver(letters, to: node)
+            let arrivedCount = try await deliver(messages, to: node)
             #expect(arrivedCount == 1)
             let count = Note.slowCount.withLock { $0 }
-            #expect(try await deliver(letters, to: node) == 1)
+            #expect(try await deliver(messages, to: node) == 1)
             #expect(Note.slowCount.withLock { $0 } == count)
-            #expect(try await deliver([letters[1]], after: 1, to: node) == 2)
+            #expect(try await deliver([messages[1]], after: 1, to: node) == 2)
         }
     }
 
     @Test(
-        "After three traps in a decoder all its letters are kept, until an operator retries or drops them",
+        "After three traps in a decoder all its messages are kept, until an operator retries or drops them",
         arguments: [true, false])
     func keptReplies(drops: Bool) async throws {
         try await leader { node, inbox in
             try await inbox.send(Note(isSlow: false))
             let traps = try #require(node.raft.traps)
-            func keptCount() async throws -> Int { try await node.raft.read { $0.context.mail.held.count } }
-            for byte: UInt8 in 1...3 { _ = traps.record(letter(.returned, [byte]).decodingSubject, at: nil) }
-            #expect(try await deliver([letter(.returned, [4])], to: node) == 1)
+            func keptCount() async throws -> Int { try await node.raft.read { $0.context.messageStore.held.count } }
+            for byte: UInt8 in 1...3 { _ = traps.record(message(.returned, [byte]).decodingSubject, at: nil) }
+            #expect(try await deliver([message(.returned, [4])], to: node) == 1)
             #expect(try await keptCount() == 1)
 
             // As with a corrected build at the leader alone.
@@ -206,8 +207,8 @@ struct ShipmentTests {
             }
             #expect(error == nil)
             #expect(try await keptCount() == 0)
-            try await eventually("no letter waits", limit: Self.patience) {
-                try await node.raft.read { $0.context.mail.waitingCount == 0 }
+            try await eventually("no message waits", limit: Self.patience) {
+                try await node.raft.read { $0.context.messageStore.waitingCount == 0 }
             }
             #expect(try await inbox.read(Returned()) == (drops ? 0 : 1))
         }
@@ -217,7 +218,7 @@ struct ShipmentTests {
     func heldKey() async throws {
         try await leader { node, inbox in
             try await inbox.send(Note(isSlow: false), key: "paid")
-            _ = node.raft.traps?.record(letter(.message, []).subject, at: nil)
+            _ = node.raft.traps?.record(message(.message, []).subject, at: nil)
             let keyed = await #expect(throws: RaftClientError.self) {
                 try await inbox.send(Note(isSlow: false), key: "paid")
             }

@@ -1,12 +1,12 @@
 internal import Raft
 
-/// Limits how many letters of a parcel a leader proposes, by the time that recent letters took to apply.
+/// Limits how many messages of a batch a leader proposes, by the time that recent messages took to apply.
 ///
-/// Every route may have a parcel in the log, and the group's clients wait behind all of them. The time for a whole parcel
+/// Every route may have a batch in the log, and the group's clients wait behind all of them. The time for a whole batch
 /// would be the wrong measure, because it also grows with the distance and with the clients' own load.
-final class LetterPace: Sendable {
-    /// With 32 groups, all parcels together take about a second.
-    private static let parcelTime = Duration.milliseconds(30)
+final class BatchLimit: Sendable {
+    /// With 32 groups, all batches together take about a second.
+    private static let batchTime = Duration.milliseconds(30)
 
     private let clock: @Sendable () -> Instant
     private let average = Locked(Duration.zero)
@@ -15,7 +15,7 @@ final class LetterPace: Sendable {
 
     var limit: Int {
         let each = max(average.withLock { $0 }, .microseconds(1))
-        return max(Int(Self.parcelTime / each), 1)
+        return max(Int(Self.batchTime / each), 1)
     }
 
     func measure(_ apply: () throws -> Void) rethrows {

@@ -1,31 +1,31 @@
 internal import DequeModule
 internal import Raft
 
-/// Decides, for one term of a leader, which letters it sends and when it records that they have arrived. Pure.
+/// Decides, for one term of a leader, which messages it sends and when it records that they have arrived. Pure.
 ///
-/// Each route has at most one parcel under way, so a slow receiver delays nobody else, and a flood of letters takes only a
+/// Each route has at most one batch under way, so a slow receiver delays nobody else, and a flood of messages takes only a
 /// part of the receiver's log.
-struct CourierRules {
-    struct Parcel {
-        let route: MailRoute
+struct SenderRules {
+    struct MessageBatch {
+        let route: MessageRoute
         var deliveries: [Delivery] = []
     }
 
     /// What to do now.
     struct Step {
-        var parcels: [Parcel] = []
+        var batches: [MessageBatch] = []
         /// Propose these entries.
-        var confirmations: [MailEntry] = []
+        var confirmations: [DeliveryEntry] = []
         /// Look again after this time, even if nothing is applied.
         var wake: Duration?
     }
 
     private struct Progress {
-        var receipt = MailReceipt()
+        var acknowledgement = Acknowledgement()
         var isSending = false
         var isForeign = false
         var failure: Failure?
-        /// How many letters the last parcel has delivered.
+        /// How many messages the last batch has delivered.
         var deliveredCount = 0
     }
 
@@ -36,9 +36,9 @@ struct CourierRules {
         let resumesAt: Instant
     }
 
-    static let maximumParcel = (count: 256, bytes: 256 << 10)
-    /// Parcels grow from this size, because the receiver knows the cost of letters only once it has applied some.
-    private static let smallParcelCount = 8
+    static let maximumBatch = (count: 256, bytes: 256 << 10)
+    /// Batches grow from this size, because the receiver knows the cost of messages only once it has applied some.
+    private static let smallBatchCount = 8
     /// One entry confirms all that has arrived in this time.
     static let confirmationInterval = Duration.milliseconds(100)
     private static let pauses = Duration.milliseconds(20)...Duration.seconds(1)
@@ -49,30 +49,30 @@ struct CourierRules {
     static let takeoverDelay = Duration.seconds(30)
 
     private let maximumCommandBytes: Int
-    private var routes: [MailRoute: Progress] = [:]
+    private var routes: [MessageRoute: Progress] = [:]
     private var confirmingCount = 0
     private var confirmsAt: Instant?
     private var wakesAt: Instant?
     /// A route that is at least half full.
-    private var crowded: (route: MailRoute, count: Int, bytes: Int)?
+    private var crowded: (route: MessageRoute, count: Int, bytes: Int)?
 
     init(maximumCommandBytes: Int) { self.maximumCommandBytes = maximumCommandBytes }
 
     /// - Parameters:
     ///   - applied: the last entry that has changed the state.
     ///   - mayConfirm: false during a pause for a backup.
-    mutating func step(_ mail: Mail, applied: LogIndex, now: Instant, mayConfirm: Bool = true) -> Step {
-        var (step, wake, confirmations) = (Step(), Instant?.none, [MailEntry.Confirmation]())
+    mutating func step(_ store: MessageStore, applied: LogIndex, now: Instant, mayConfirm: Bool = true) -> Step {
+        var (step, wake, confirmations) = (Step(), Instant?.none, [DeliveryEntry.Confirmation]())
         crowded = nil
-        for outbox in mail.outboxes where !outbox.letters.isEmpty {
+        for outbox in store.outboxes where !outbox.messages.isEmpty {
             let route = outbox.mark.route
-            if outbox.letters.count >= Mail.maximumBacklog.count / 2
-                || outbox.byteCount >= Mail.maximumBacklog.bytes / 2
+            if outbox.messages.count >= MessageStore.maximumBacklog.count / 2
+                || outbox.byteCount >= MessageStore.maximumBacklog.bytes / 2
             {
-                crowded = (route, outbox.letters.count, outbox.byteCount)
+                crowded = (route, outbox.messages.count, outbox.byteCount)
             }
             var progress = routes[route] ?? Progress()
-            progress.isForeign = progress.receipt.isForeign(to: outbox.mark.origin, at: applied)
+            progress.isForeign = progress.acknowledgement.isForeign(to: outbox.mark.origin, at: applied)
             let arrived = Self.arrivedCount(in: outbox, progress, applied: applied)
             if arrived > 0, mayConfirm, confirmingCount == 0 {
                 if let confirmsAt, now < confirmsAt {
@@ -81,17 +81,17 @@ struct CourierRules {
                     confirmations.append(.init(route: route, last: outbox.position(at: arrived - 1)))
                 }
             }
-            guard arrived < outbox.letters.count, !progress.isSending else { continue }
+            guard arrived < outbox.messages.count, !progress.isSending else { continue }
             if let due = progress.failure?.resumesAt, now < due {
                 wake = min(wake ?? due, due)
             } else {
                 progress.isSending = true
                 routes[route] = progress
-                step.parcels.append(Self.parcel(of: outbox, from: arrived, progress, now: now))
+                step.batches.append(Self.batch(of: outbox, from: arrived, progress, now: now))
             }
         }
         if !confirmations.isEmpty {
-            step.confirmations = MailEntry.confirming(confirmations, limit: maximumCommandBytes)
+            step.confirmations = DeliveryEntry.confirming(confirmations, limit: maximumCommandBytes)
             (confirmingCount, confirmsAt) = (step.confirmations.count, now + Self.confirmationInterval)
         }
         if let wake, wakesAt.map({ $0 <= now || wake < $0 }) ?? true {
@@ -101,39 +101,41 @@ struct CourierRules {
         return step
     }
 
-    private static func arrivedCount(in outbox: Mail.Outbox, _ progress: Progress, applied: LogIndex) -> Int {
-        guard progress.receipt.origin == outbox.mark.origin else { return 0 }
-        guard progress.isForeign else { return outbox.count(through: progress.receipt.last) }
-        // The other generation has inherited the letters from before this one's recovery, too.
-        let inherited = LogIndex(applied.rawValue - min(applied.rawValue, MailReceipt.generationDistance))
-        return outbox.count(through: MailPosition(entry: LogID(term: 0, index: inherited)))
+    private static func arrivedCount(in outbox: MessageStore.Outbox, _ progress: Progress, applied: LogIndex) -> Int {
+        guard progress.acknowledgement.origin == outbox.mark.origin else { return 0 }
+        guard progress.isForeign else { return outbox.count(through: progress.acknowledgement.last) }
+        // The other generation has inherited the messages from before this one's recovery, too.
+        let inherited = LogIndex(applied.rawValue - min(applied.rawValue, Acknowledgement.generationDistance))
+        return outbox.count(through: MessagePosition(entry: LogID(term: 0, index: inherited)))
     }
 
-    private static func parcel(of outbox: Mail.Outbox, from first: Int, _ progress: Progress, now: Instant) -> Parcel {
-        var (parcel, byteCount) = (Parcel(route: outbox.mark.route), 0)
+    private static func batch(of outbox: MessageStore.Outbox, from first: Int, _ progress: Progress, now: Instant)
+        -> MessageBatch
+    {
+        var (batch, byteCount) = (MessageBatch(route: outbox.mark.route), 0)
         let takesOver = progress.isForeign && now - (progress.failure?.since ?? now) >= takeoverDelay
         let limit =
-            progress.isForeign ? 1 : min(max(2 * progress.deliveredCount, smallParcelCount), maximumParcel.count)
-        for offset in first..<min(outbox.letters.count, first + limit) {
-            let (entry, bytes) = outbox.letters[offset]
+            progress.isForeign ? 1 : min(max(2 * progress.deliveredCount, smallBatchCount), maximumBatch.count)
+        for offset in first..<min(outbox.messages.count, first + limit) {
+            let (entry, bytes) = outbox.messages[offset]
             byteCount += bytes.count
-            guard offset == first || byteCount <= maximumParcel.bytes else { break }
-            parcel.deliveries.append(
+            guard offset == first || byteCount <= maximumBatch.bytes else { break }
+            batch.deliveries.append(
                 Delivery(
-                    route: parcel.route, origin: outbox.mark.origin, round: progress.receipt.round,
+                    route: batch.route, origin: outbox.mark.origin, round: progress.acknowledgement.round,
                     previous: outbox.position(at: offset - 1), entry: entry, isOldest: offset == 0,
-                    takesOver: takesOver, letter: bytes[...]))
+                    takesOver: takesOver, message: bytes[...]))
         }
-        return parcel
+        return batch
     }
 
-    /// Notes the end of a parcel.
-    mutating func ended(_ route: MailRoute, _ result: Result<MailReceipt, RaftError>, now: Instant) {
+    /// Notes the end of a batch.
+    mutating func ended(_ route: MessageRoute, _ result: Result<Acknowledgement, RaftError>, now: Instant) {
         guard let progress = routes[route] else { return }
-        if case .success(let receipt) = result, receipt != progress.receipt {
-            let count = receipt.last.number &- progress.receipt.last.number
+        if case .success(let acknowledgement) = result, acknowledgement != progress.acknowledgement {
+            let count = acknowledgement.last.number &- progress.acknowledgement.last.number
             routes[route] = Progress(
-                receipt: receipt, deliveredCount: count <= Self.maximumParcel.count ? Int(count) : 0)
+                acknowledgement: acknowledgement, deliveredCount: count <= Self.maximumBatch.count ? Int(count) : 0)
             return
         }
         let count = (progress.failure?.count ?? 0) + 1
@@ -145,7 +147,7 @@ struct CourierRules {
         let failure = Failure(
             since: progress.failure?.since ?? now, count: count,
             reason: result.failure?.message.cut(toBytes: 300) ?? refusal, resumesAt: now + pause)
-        routes[route] = Progress(receipt: progress.receipt, failure: failure)
+        routes[route] = Progress(acknowledgement: progress.acknowledgement, failure: failure)
     }
 
     /// Notes the end of an entry with confirmations, whatever its result.
@@ -154,7 +156,7 @@ struct CourierRules {
     /// Notes that the wake for `time` has come. The clock may still show a little less.
     mutating func woke(for time: Instant) { if wakesAt == time { wakesAt = nil } }
 
-    /// Why letters have been waiting for long, or that many wait; nil if neither.
+    /// Why messages have been waiting for long, or that many wait; nil if neither.
     func problem(now: Instant) -> String? {
         let late = routes.compactMap { route, progress in
             progress.failure.flatMap { now - $0.since >= Self.patience ? (route: route, failure: $0) : nil }

@@ -5,27 +5,28 @@ import Testing
 @testable import RaftApplication
 
 @Suite("Routes of messages between actors")
-struct MailTests {
-    private static let route = MailRoute(source: 0, destination: 1)
+struct DeliveryTests {
+    private static let route = MessageRoute(source: 0, destination: 1)
     /// As far as a recovery makes indexes jump, at least.
     private static let jump: UInt64 = 1 << 40
 
     /// A group that sends, with the rules of its leader.
     private struct Sender {
-        var mail = Mail()
-        var rules = CourierRules(maximumCommandBytes: 1 << 20)
+        var store = MessageStore()
+        var rules = SenderRules(maximumCommandBytes: 1 << 20)
         var applied: UInt64 = 0
         var now = Instant.zero
 
         mutating func send(
-            _ name: String, at index: UInt64, term: Term = 1, byteCount: Int = 0, on route: MailRoute = route,
+            _ name: String, at index: UInt64, term: Term = 1, byteCount: Int = 0, on route: MessageRoute = route,
             from id: String = "a"
         ) {
-            let letter = Letter(
+            let message = AddressedMessage(
                 purpose: .message, sender: ActorAddress(kind: "k", id: id), receiver: ActorAddress(kind: "k", id: "b"),
                 name: name, body: ArraySlice(repeating: 0, count: byteCount))
-            let stamp = Mail.Stamp(id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0))
-            mail.send(letter, on: route, in: stamp, version: 0)
+            let stamp = MessageStore.Stamp(
+                id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0))
+            store.send(message, on: route, in: stamp, version: 0)
             applied = index
         }
 
@@ -35,13 +36,13 @@ struct MailTests {
             var all: [Delivery] = []
             for _ in 0..<seconds * 4 {
                 now += .milliseconds(250)
-                let step = rules.step(mail, applied: LogIndex(applied), now: now)
-                for parcel in step.parcels {
-                    all += parcel.deliveries
-                    rules.ended(parcel.route, .success(try receiver.take(parcel.deliveries)), now: now)
+                let step = rules.step(store, applied: LogIndex(applied), now: now)
+                for batch in step.batches {
+                    all += batch.deliveries
+                    rules.ended(batch.route, .success(try receiver.take(batch.deliveries)), now: now)
                 }
                 for case .confirmations(let confirmations) in step.confirmations {
-                    for confirmation in confirmations { mail.confirm(confirmation) }
+                    for confirmation in confirmations { store.confirm(confirmation) }
                     rules.confirmed()
                 }
             }
@@ -50,19 +51,19 @@ struct MailTests {
     }
 
     private struct Receiver {
-        var mail = Mail()
+        var store = MessageStore()
         var names: [String] = []
-        var gap: MailMarks.Gap? { mail.inboxes.first?.gap }
+        var gap: DeliveryProgress.Gap? { store.inboxes.first?.gap }
 
         @discardableResult
-        mutating func take(_ deliveries: [Delivery]) throws -> MailReceipt {
-            var last = MailReceipt()
+        mutating func take(_ deliveries: [Delivery]) throws -> Acknowledgement {
+            var last = Acknowledgement()
             for case .delivery(let own) in try deliveries.map({
-                try MailEntry(command: MailEntry.delivery($0).command[...])
+                try DeliveryEntry(command: DeliveryEntry.delivery($0).command[...])
             }) {
-                let (isNext, receipt) = mail.accept(own, at: LeaderTime(nanoseconds: 0))
-                if isNext { names.append(try Letter(decoding: own.letter).name) }
-                last = receipt
+                let (isNext, acknowledgement) = store.accept(own, at: LeaderTime(nanoseconds: 0))
+                if isNext { names.append(try AddressedMessage(decoding: own.message).name) }
+                last = acknowledgement
             }
             return last
         }
@@ -70,17 +71,18 @@ struct MailTests {
 
     @Test("Held replies outlast a snapshot, and are tried again with the one that has trapped last")
     func held() throws {
-        var (mail, receiver) = (Mail(), Receiver())
+        var (store, receiver) = (MessageStore(), Receiver())
         for name in ["trapped", "b", "c"] {
-            let letter = Letter(
+            let message = AddressedMessage(
                 purpose: .reply, sender: ActorAddress(kind: "k", id: "a"), receiver: ActorAddress(kind: "k", id: "b"),
                 name: name, body: [])
-            mail.hold(letter.encoded[...], in: 1)
+            store.hold(message.encoded[...], in: 1)
         }
-        var sender = Sender(mail: try Mail(mail.marks, letters: mail.encodedLetters[...]), applied: 2)
-        try sender.mail.retryHeld(in: Mail.Stamp(id: LogID(term: 1, index: 2), time: LeaderTime(nanoseconds: 0)))
+        var sender = Sender(store: try MessageStore(store.progress, messages: store.encodedMessages[...]), applied: 2)
+        try sender.store.retryHeld(
+            in: MessageStore.Stamp(id: LogID(term: 1, index: 2), time: LeaderTime(nanoseconds: 0)))
         try sender.run(seconds: 1, to: &receiver)
-        #expect(receiver.names == ["b", "c", "trapped"] && sender.mail.held.isEmpty && sender.mail.waitingCount == 0)
+        #expect(receiver.names == ["b", "c", "trapped"] && sender.store.held.isEmpty && sender.store.waitingCount == 0)
     }
 
     @Test(
@@ -88,102 +90,107 @@ struct MailTests {
         arguments: [0, 1 << 20])
     func backlog(byteCount: Int) throws {
         var sender = Sender()
-        let count = byteCount == 0 ? Mail.maximumBacklog.count : Mail.maximumBacklog.bytes / byteCount
+        let count = byteCount == 0 ? MessageStore.maximumBacklog.count : MessageStore.maximumBacklog.bytes / byteCount
         for _ in 0..<count { sender.send("m", at: 1, byteCount: byteCount) }
-        #expect(sender.mail.returnedCount == 0)
+        #expect(sender.store.returnedCount == 0)
         sender.send("surplus", at: 2)
-        sender.send("elsewhere", at: 2, on: MailRoute(source: 0, destination: 2))
-        #expect(sender.mail.outboxes.map(\.letters.count) == [1, count, 1])
-        let back = try Letter(decoding: sender.mail.outboxes[0].letters[0].bytes[...])
+        sender.send("elsewhere", at: 2, on: MessageRoute(source: 0, destination: 2))
+        #expect(sender.store.outboxes.map(\.messages.count) == [1, count, 1])
+        let back = try AddressedMessage(decoding: sender.store.outboxes[0].messages[0].bytes[...])
         #expect(back.purpose == .returned && back.name == "surplus" && back.receiver.id == "a")
-        sender.mail.confirm(.init(route: Self.route, last: sender.mail.outboxes[1].position(at: 0)))
+        sender.store.confirm(.init(route: Self.route, last: sender.store.outboxes[1].position(at: 0)))
         sender.send("next", at: 3)
-        #expect(sender.mail.outboxes.map(\.letters.count) == [1, count, 1] && sender.mail.returnedCount == 1)
+        #expect(sender.store.outboxes.map(\.messages.count) == [1, count, 1] && sender.store.returnedCount == 1)
     }
 
     @Test("A route that a flood has filled is reported, and takes a limited number of messages from other actors")
     func flood() throws {
         var sender = Sender()
-        let limit = Mail.maximumBacklog.count
+        let limit = MessageStore.maximumBacklog.count
         for _ in 0...limit { sender.send("flood", at: 1) }
-        _ = sender.rules.step(sender.mail, applied: 1, now: .zero)
+        _ = sender.rules.step(sender.store, applied: 1, now: .zero)
         #expect(sender.rules.problem(now: .zero)?.hasPrefix("\(limit) messages") == true)
         for _ in 0..<21 { sender.send("other", at: 2, from: "ab") }
-        #expect(sender.mail.returnedCount == 2 && sender.mail.outboxes[Self.route]?.letters.count == limit + 20)
+        #expect(sender.store.returnedCount == 2 && sender.store.outboxes[Self.route]?.messages.count == limit + 20)
         for id in 0..<100 { sender.send("many", at: 3, byteCount: 1 << 20, from: "\(id)") }
-        let byteCount = try #require(sender.mail.outboxes[Self.route]).byteCount
-        #expect(byteCount > Mail.maximumBacklog.bytes && byteCount < Mail.maximumBacklog.bytes / 10 * 11 + (2 << 20))
+        let byteCount = try #require(sender.store.outboxes[Self.route]).byteCount
+        #expect(
+            byteCount > MessageStore.maximumBacklog.bytes
+                && byteCount < MessageStore.maximumBacklog.bytes / 10 * 11 + (2 << 20))
     }
 
     @Test("An actor whose held replies have reached the limit can ask for no more, and the others can")
     func fullHold() {
-        var mail = Mail()
+        var store = MessageStore()
         let (held, other) = (ActorAddress(kind: "k", id: "a"), ActorAddress(kind: "k", id: "b"))
         let body = ArraySlice<UInt8>(repeating: 0, count: 1 << 20)
-        let reply = Letter(purpose: .reply, sender: other, receiver: held, name: "r", body: body).encoded
+        let reply = AddressedMessage(purpose: .reply, sender: other, receiver: held, name: "r", body: body).encoded
         func isReturned(from sender: ActorAddress) -> Bool {
-            let letter = Letter(purpose: .message, sender: sender, receiver: other, name: "m", body: [], note: [114])
-            let (count, stamp) = (mail.returnedCount, Mail.Stamp(id: LogID(term: 1, index: 1), time: .unstamped))
-            mail.send(letter, on: Self.route, in: stamp, version: 0)
-            return mail.returnedCount > count
+            let message = AddressedMessage(
+                purpose: .message, sender: sender, receiver: other, name: "m", body: [], note: [114])
+            let (count, stamp) = (
+                store.returnedCount, MessageStore.Stamp(id: LogID(term: 1, index: 1), time: .unstamped)
+            )
+            store.send(message, on: Self.route, in: stamp, version: 0)
+            return store.returnedCount > count
         }
-        for _ in 0..<Mail.maximumBacklog.bytes / body.count { mail.hold(reply[...], in: 0) }
-        #expect(mail.backlog(of: held) == 64)
+        for _ in 0..<MessageStore.maximumBacklog.bytes / body.count { store.hold(reply[...], in: 0) }
+        #expect(store.backlog(of: held) == 64)
         #expect([held, other].map(isReturned) == [true, false])
-        mail.dropHeld()
+        store.dropHeld()
         #expect(!isReturned(from: held))
     }
 
     @Test("A message that no entry can hold goes back at once, and takes no room from those behind it")
     func hugeMessage() throws {
         var (sender, receiver) = (Sender(), Receiver())
-        sender.send("huge", at: 1, byteCount: Mail.maximumBacklog.bytes)
+        sender.send("huge", at: 1, byteCount: MessageStore.maximumBacklog.bytes)
         sender.send("small", at: 2)
-        #expect(sender.mail.returnedCount == 1 && sender.mail.outboxes.allSatisfy { $0.byteCount < 1000 })
+        #expect(sender.store.returnedCount == 1 && sender.store.outboxes.allSatisfy { $0.byteCount < 1000 })
         let sent = try sender.run(seconds: 1, to: &receiver).filter { $0.route == Self.route }
-        #expect(try sent.map { try Letter(decoding: $0.letter).name } == ["small"])
+        #expect(try sent.map { try AddressedMessage(decoding: $0.message).name } == ["small"])
     }
 
-    @Test("Parcels begin small, and follow the number of messages that the receiver takes")
-    func parcelSizes() throws {
+    @Test("Batches begin small, and follow the number of messages that the receiver takes")
+    func batchSizes() throws {
         var (sender, receiver) = (Sender(), Receiver())
         for index in 1...2000 as ClosedRange<UInt64> { sender.send("m", at: index) }
         func size(taking count: Int) throws -> Int {
-            let parcel = try #require(sender.rules.step(sender.mail, applied: 2000, now: .zero).parcels.first)
-            let receipt = try receiver.take(Array(parcel.deliveries.prefix(count)))
-            sender.rules.ended(parcel.route, .success(receipt), now: .zero)
-            return parcel.deliveries.count
+            let batch = try #require(sender.rules.step(sender.store, applied: 2000, now: .zero).batches.first)
+            let acknowledgement = try receiver.take(Array(batch.deliveries.prefix(count)))
+            sender.rules.ended(batch.route, .success(acknowledgement), now: .zero)
+            return batch.deliveries.count
         }
         #expect(try (1...7).map { _ in try size(taking: .max) } == [8, 16, 32, 64, 128, 256, 256])
         #expect(try [6, 6, 1, 1].map(size) == [256, 12, 12, 8])
         #expect(receiver.names.count == 774)
     }
 
-    @Test("A leader takes fewer messages of a parcel if they are slow, but always one")
+    @Test("A leader takes fewer messages of a batch if they are slow, but always one")
     func pace() {
         let now = Locked(Instant.zero)
-        let pace = LetterPace { now.withLock { $0 } }
+        let pace = BatchLimit { now.withLock { $0 } }
         let limits = [Duration.microseconds(50), .microseconds(4500), .seconds(2), .microseconds(50)].map { time in
             for _ in 0..<500 { pace.measure { now.withLock { $0 += time } } }
-            return min(pace.limit, CourierRules.maximumParcel.count)
+            return min(pace.limit, SenderRules.maximumBatch.count)
         }
         #expect(limits == [256, 6, 1, 256])
     }
 
     @Test("Confirmations of many routes are split into entries that fit")
     func manyConfirmations() throws {
-        var (sender, receiver) = (Sender(rules: CourierRules(maximumCommandBytes: 1024)), Receiver())
-        for group in UInt8.min...UInt8.max { sender.send("m", at: 1, on: MailRoute(source: 0, destination: group)) }
-        for parcel in sender.rules.step(sender.mail, applied: 1, now: .zero).parcels {
-            sender.rules.ended(parcel.route, .success(try receiver.take(parcel.deliveries)), now: .zero)
+        var (sender, receiver) = (Sender(rules: SenderRules(maximumCommandBytes: 1024)), Receiver())
+        for group in UInt8.min...UInt8.max { sender.send("m", at: 1, on: MessageRoute(source: 0, destination: group)) }
+        for batch in sender.rules.step(sender.store, applied: 1, now: .zero).batches {
+            sender.rules.ended(batch.route, .success(try receiver.take(batch.deliveries)), now: .zero)
         }
-        let entries = sender.rules.step(sender.mail, applied: 1, now: .zero).confirmations
+        let entries = sender.rules.step(sender.store, applied: 1, now: .zero).confirmations
         #expect(entries.allSatisfy { $0.command.count <= 1024 })
-        for case .confirmations(let all) in entries { for confirmation in all { sender.mail.confirm(confirmation) } }
-        #expect(sender.mail.waitingCount == 0)
+        for case .confirmations(let all) in entries { for confirmation in all { sender.store.confirm(confirmation) } }
+        #expect(sender.store.waitingCount == 0)
     }
 
-    @Test("A group that is created again takes over its route, and a late parcel of the old one changes nothing")
+    @Test("A group that is created again takes over its route, and a late batch of the old one changes nothing")
     func createdAgain() throws {
         var (old, new, receiver) = (Sender(), Sender(), Receiver())
         old.send("old", at: 50)
@@ -194,7 +201,7 @@ struct MailTests {
         #expect(new.rules.problem(now: new.now)?.contains("another generation") == true)
         let repeated = try new.run(seconds: 20, to: &receiver)
         try receiver.take(late + repeated)
-        #expect(receiver.names == ["old", "first", "second"] && new.mail.waitingCount == 0)
+        #expect(receiver.names == ["old", "first", "second"] && new.store.waitingCount == 0)
         #expect(receiver.gap?.unsentCount == 1 && receiver.gap?.lostCount == 0)
     }
 
@@ -231,7 +238,7 @@ struct MailTests {
             try successor.run(seconds: 1, to: &receiver)
             try stale.run(seconds: 20, to: &receiver)
         }
-        #expect(receiver.names == ["shared", "0", "1", "2", "3"] && receiver.gap == MailMarks.Gap())
+        #expect(receiver.names == ["shared", "0", "1", "2", "3"] && receiver.gap == DeliveryProgress.Gap())
     }
 
     @Test("A gap is reported if a recovery keeps an uncommitted entry in the place of one whose message has arrived")
@@ -244,49 +251,53 @@ struct MailTests {
         survivor.send("uncommitted", at: 7, term: 1)
         survivor.send("later", at: Self.jump, term: 2)
         try survivor.run(seconds: 1, to: &receiver)
-        #expect(receiver.names == ["shared", "committed", "later"] && receiver.gap != MailMarks.Gap())
+        #expect(receiver.names == ["shared", "committed", "later"] && receiver.gap != DeliveryProgress.Gap())
     }
 
-    @Test("Damaged entries, receipts, marks and saved letters are refused or used, and never trap")
+    @Test("Damaged entries, acknowledgements, progress and saved messages are refused or used, and never trap")
     func damage() throws {
         var (sender, receiver, random) = (Sender(), Receiver(), RandomSource(seed: 1))
         sender.send("a", at: 1)
         var delivery = try #require(sender.run(seconds: 1, to: &receiver).first)
         for name in ["b", "c"] { sender.send(name, at: 2, byteCount: 3) }
-        _ = sender.mail.accept(delivery, at: LeaderTime(nanoseconds: 0))
+        _ = sender.store.accept(delivery, at: LeaderTime(nanoseconds: 0))
         delivery.refusal = "no"
-        let (mail, marks, letters) = (sender.mail, sender.mail.marks, sender.mail.encodedLetters)
-        var receipt: [UInt8] = []
-        receipt.put(receiver.mail.inboxes[0].receipt)
-        #expect(try Mail(MailMarks(decoding: marks.encoded[...]), letters: letters[...]).digest == mail.digest)
+        let (store, progress, messages) = (sender.store, sender.store.progress, sender.store.encodedMessages)
+        var acknowledgement: [UInt8] = []
+        acknowledgement.put(receiver.store.inboxes[0].acknowledgement)
+        #expect(
+            try MessageStore(DeliveryProgress(decoding: progress.encoded[...]), messages: messages[...]).digest
+                == store.digest)
 
-        func use(_ mail: Mail) throws {
-            var (sender, receiver) = (Sender(mail: mail), Receiver(mail: mail))
+        func use(_ store: MessageStore) throws {
+            var (sender, receiver) = (Sender(store: store), Receiver(store: store))
             sender.send("d", at: 3)
-            _ = (mail.digest, mail.backlog(of: ActorAddress(kind: "k", id: "a")))
-            _ = MailMarks.gaps(in: [mail.marks, marks], after: [marks])
+            _ = (store.digest, store.backlog(of: ActorAddress(kind: "k", id: "a")))
+            _ = DeliveryProgress.gaps(in: [store.progress, progress], after: [progress])
             try sender.run(seconds: 1, to: &receiver)
         }
         func apply(_ bytes: ArraySlice<UInt8>) throws {
-            var (mail, entry) = (mail, try MailEntry(command: bytes))
-            if case .confirmations(let all) = entry { for confirmation in all { mail.confirm(confirmation) } }
+            var (store, entry) = (store, try DeliveryEntry(command: bytes))
+            if case .confirmations(let all) = entry { for confirmation in all { store.confirm(confirmation) } }
             if case .delivery(var own) = entry {
                 own.fit(into: 410)
-                _ = mail.accept(own.skipped, at: LeaderTime(nanoseconds: 0))
+                _ = store.accept(own.skipped, at: LeaderTime(nanoseconds: 0))
                 entry = .delivery(own)
             }
             _ = entry.text
         }
         func hear(_ bytes: ArraySlice<UInt8>) throws {
-            var (rules, rest) = (sender.rules, ByteReader(bytes, of: "receipt"))
-            rules.ended(Self.route, .success(try rest.takeReceipt()), now: .zero)
-            _ = rules.step(mail, applied: 2, now: .seconds(60))
+            var (rules, rest) = (sender.rules, ByteReader(bytes, of: "acknowledgement"))
+            rules.ended(Self.route, .success(try rest.takeAcknowledgement()), now: .zero)
+            _ = rules.step(store, applied: 2, now: .seconds(60))
         }
-        let confirmation = MailEntry.Confirmation(route: Self.route, last: marks.outboxes[0].last)
+        let confirmation = DeliveryEntry.Confirmation(route: Self.route, last: progress.outboxes[0].last)
         let readers: [([UInt8], (ArraySlice<UInt8>) throws -> Void)] = [
-            (MailEntry.delivery(delivery).command, apply), (MailEntry.confirmations([confirmation]).command, apply),
-            (receipt, hear), (marks.encoded, { try use(Mail(MailMarks(decoding: $0), letters: letters[...])) }),
-            (letters, { try use(Mail(marks, letters: $0)) }),
+            (DeliveryEntry.delivery(delivery).command, apply),
+            (DeliveryEntry.confirmations([confirmation]).command, apply),
+            (acknowledgement, hear),
+            (progress.encoded, { try use(MessageStore(DeliveryProgress(decoding: $0), messages: messages[...])) }),
+            (messages, { try use(MessageStore(progress, messages: $0)) }),
         ]
         for (bytes, read) in readers {
             var variants = bytes.indices.map { bytes[..<$0] }
@@ -305,12 +316,12 @@ struct MailTests {
     func damagedSections() throws {
         var sender = Sender()
         sender.send("a", at: 1)
-        var bytes = MailSections.header
-        try MailSections.put(sender.mail.marks.encoded) { bytes += $0 }
-        #expect(try MailMarks(in: Saved(bytes)) == sender.mail.marks)
+        var bytes = DeliverySections.header
+        try DeliverySections.put(sender.store.progress.encoded) { bytes += $0 }
+        #expect(try DeliveryProgress(in: Saved(bytes)) == sender.store.progress)
         var variants = bytes.indices.dropFirst(8).map { Array(bytes[..<$0]) }
-        variants.append(MailSections.header + [UInt8](repeating: 0xFF, count: 8) + bytes[16...])
-        for variant in variants { #expect(throws: RaftError.self) { try MailMarks(in: Saved(variant)) } }
+        variants.append(DeliverySections.header + [UInt8](repeating: 0xFF, count: 8) + bytes[16...])
+        for variant in variants { #expect(throws: RaftError.self) { try DeliveryProgress(in: Saved(variant)) } }
     }
 
     private final class Saved: SnapshotReader {

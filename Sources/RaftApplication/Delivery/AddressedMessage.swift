@@ -1,7 +1,7 @@
 internal import Raft
 
 /// A message from one actor to another, as outboxes and entries hold it.
-struct Letter: Sendable {
+struct AddressedMessage: Sendable {
     enum Purpose: UInt8 {
         case message = 1
         case reply
@@ -16,7 +16,7 @@ struct Letter: Sendable {
     var name: String
     /// The encoded message. A reply has its request here.
     var body: ArraySlice<UInt8>
-    /// For a message, the name of the ``ActorReply`` that it wants, if any. For a reply, its value. For a returned letter,
+    /// For a message, the name of the ``ActorReply`` that it wants, if any. For a reply, its value. For a returned message,
     /// the reason.
     var note: ArraySlice<UInt8> = []
 
@@ -30,22 +30,22 @@ struct Letter: Sendable {
         return TrapSubject(.command, key: "\(receiver.kind)/\(held)/\(receiver.id)", text: text)
     }
 
-    /// A decoder sees only the bytes, so only letters with the same bytes are held together, until several have trapped.
+    /// A decoder sees only the bytes, so only messages with the same bytes are held together, until several have trapped.
     var decodingSubject: TrapSubject {
         let hash = StableHash.mix(StableHash.fnv(body), StableHash.fnv(purpose == .reply ? note : []))
         let type = "\(receiver.kind)/\(name)"
         return TrapSubject(.command, key: "\(type) \(hash)", family: "decoding \(type)", text: "decoding \(text)")
     }
 
-    /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because letters do not ask that.
+    /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because messages do not ask that.
     func hold(in traps: ReplicaTraps?) -> (refusal: RaftError, isOfDecoding: Bool)? {
         guard let traps, traps.isHolding else { return nil }
         if let refusal = traps.refusal(of: decodingSubject) { return (refusal, true) }
         return traps.refusal(of: subject, ignoresHangs: true).map { ($0, false) }
     }
 
-    func returned(because reason: String) -> Letter {
-        Letter(
+    func returned(because reason: String) -> AddressedMessage {
+        AddressedMessage(
             purpose: .returned, sender: receiver, receiver: sender, name: name, body: purpose == .message ? body : [],
             note: Array(reason.cut(toBytes: 300).utf8)[...])
     }
@@ -65,7 +65,7 @@ struct Letter: Sendable {
     }
 }
 
-extension Letter {
+extension AddressedMessage {
     /// The sender as ``encoded`` has it.
     static func mark(of sender: ActorAddress) -> [UInt8] {
         var bytes: [UInt8] = []

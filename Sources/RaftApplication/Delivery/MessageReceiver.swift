@@ -2,35 +2,35 @@ package import Raft
 internal import RaftCodable
 internal import Synchronization
 
-/// What a host needs of a node whose actors get letters.
-package protocol MailReceiver: AnyObject, Sendable {
-    /// Applies a parcel, if this node leads.
+/// What a host needs of a node whose actors get messages.
+package protocol BatchReceiver: AnyObject, Sendable {
+    /// Applies a batch, if this node leads.
     ///
     /// - Parameters:
     ///   - loop: where the program's decoders run after a pause. Otherwise they run on the calling thread.
-    ///   - done: gets the receipt.
+    ///   - done: gets the acknowledgement.
     func receive(
         _ entries: [[UInt8]], on loop: any Loop, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
 
     func setRelay(_ relay: @escaping MailCarrier)
 
-    /// Takes a parcel to this group's leader, for a sender that cannot reach it. Returns false if that is not possible.
+    /// Takes a batch to this group's leader, for a sender that cannot reach it. Returns false if that is not possible.
     func passOn(_ entries: [[UInt8]], _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void) -> Bool
 
-    /// Returns the marks after all that is committed. A backup pauses no group until all have answered this.
-    func marks(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void)
+    /// Returns the progress after all that is committed. A backup pauses no group until all have answered this.
+    func progress(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void)
 
-    /// For a backup: takes and forgets no letters until ``saveAndResume(_:)``, or for a few seconds.
+    /// For a backup: takes and forgets no messages until ``saveAndResume(_:)``, or for a few seconds.
     ///
     /// If all groups pause before any is saved, then all that a snapshot has received was sent before the other snapshots.
-    func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void)
+    func pause(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void)
 
     /// Makes a snapshot, and ends the pause as soon as that has its view of the state.
     func saveAndResume(_ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void)
 }
 
-/// Checks the letters that arrive at a leader, and proposes them.
-final class MailDesk<Machine: Application>: MailReceiver {
+/// Checks the messages that arrive at a leader, and proposes them.
+final class MessageReceiver<Machine: Application>: BatchReceiver {
     private struct Pause {
         var number = 0
         /// Nil unless it is paused.
@@ -42,19 +42,19 @@ final class MailDesk<Machine: Application>: MailReceiver {
     private static var longestPause: Duration { .seconds(5) }
 
     let maximumBytes: Int
-    let pace: LetterPace
+    let pace: BatchLimit
     let onResume = LockedFunction<Void>()
     private weak let node: RaftNode<HostedApplication<Machine>>?
     private let program = Machine.self as? any HasMail.Type
     private let relay = Locked<MailCarrier?>(nil)
     private let pauses = Locked(Pause())
-    /// The last letter of each route that took long to check. This member may hand over meanwhile, and so would each leader
+    /// The last message of each route that took long to check. This member may hand over meanwhile, and so would each leader
     /// in each attempt.
-    private let slowLetters = Locked<[MailRoute: (letter: [UInt8], verdict: Verdict)]>([:])
+    private let slowMessages = Locked<[MessageRoute: (message: [UInt8], verdict: Verdict)]>([:])
 
     init(_ node: RaftNode<HostedApplication<Machine>>, maximumBytes: Int) {
         (self.node, self.maximumBytes) = (node, maximumBytes)
-        pace = LetterPace { [loop = node.loop] in loop.now }
+        pace = BatchLimit { [loop = node.loop] in loop.now }
     }
 
     private static var stopped: RaftError { RaftError(.stopped, "the node has stopped") }
@@ -71,7 +71,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
         do { commands = try admit(entries, node) } catch { return done(.failure(RaftError(error, or: .corrupt))) }
         node.propose(commands, options: ProposalOptions(timeout: .seconds(30))) { output in
             var bytes: [UInt8] = []
-            if case .receipt(let receipt) = output.content { bytes.put(receipt) }
+            if case .acknowledgement(let acknowledgement) = output.content { bytes.put(acknowledgement) }
             return .success(bytes)
         } completion: { replies in
             for case .unencoded(let encode) in replies.reversed() { return done(encode()) }
@@ -84,7 +84,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
 
     func passOn(_ entries: [[UInt8]], _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void) -> Bool {
         guard let relay = relay.withLock({ $0 }), let first = entries.first,
-            case .delivery(let own)? = try? MailEntry(command: first[...])
+            case .delivery(let own)? = try? DeliveryEntry(command: first[...])
         else { return false }
         relay(Int(own.route.destination), entries, done)
         return true
@@ -97,24 +97,24 @@ final class MailDesk<Machine: Application>: MailReceiver {
         guard leader?.id == id else { throw RaftError(.notLeader, "node \(id) does not lead", leader: leader) }
         let (traps, current) = (node.traps, CurrentEntry())
         let subject: @Sendable () -> TrapSubject = {
-            guard case .delivery(let own)? = try? MailEntry(command: entries[current.position][...]),
-                let letter = try? Letter(decoding: own.letter)
+            guard case .delivery(let own)? = try? DeliveryEntry(command: entries[current.position][...]),
+                let message = try? AddressedMessage(decoding: own.message)
             else { return TrapSubject(.command, key: "", text: "a damaged message between actors") }
-            return letter.decodingSubject
+            return message.decodingSubject
         }
-        let (slow, loop) = (slowLetters.withLock { $0 }, node.loop)
+        let (slow, loop) = (slowMessages.withLock { $0 }, node.loop)
         let deadline = loop.now + HangWatch.interval
         return try traps.run(subject) {
             var commands: [EncodedCommand] = []
             commands.reserveCapacity(entries.count)
             for (position, entry) in entries.prefix(pace.limit).enumerated() {
                 current.enter(position)
-                guard case .delivery(var delivery) = try MailEntry(command: entry[...]) else {
-                    throw RaftError(.corrupt, "a parcel holds an entry that is no message")
+                guard case .delivery(var delivery) = try DeliveryEntry(command: entry[...]) else {
+                    throw RaftError(.corrupt, "a batch holds an entry that is no message")
                 }
-                var letter = try Letter(decoding: delivery.letter)
-                var (needed, refusal) = (letter.requiredVersion, delivery.refusal)
-                if refusal == nil, let hold = letter.hold(in: traps) {
+                var message = try AddressedMessage(decoding: delivery.message)
+                var (needed, refusal) = (message.requiredVersion, delivery.refusal)
+                if refusal == nil, let hold = message.hold(in: traps) {
                     // Its decoder is slow at another member, and may still return.
                     guard hold.refusal.code != .unavailable else {
                         guard commands.isEmpty else { break }
@@ -122,20 +122,20 @@ final class MailDesk<Machine: Application>: MailReceiver {
                     }
                     (refusal, delivery.isHeld) = (hold.refusal.message, true)
                     // The sender would run the same decoder.
-                    if hold.isOfDecoding, letter.purpose == .message {
-                        letter.body = []
-                        delivery.letter = letter.encoded[...]
+                    if hold.isOfDecoding, message.purpose == .message {
+                        message.body = []
+                        delivery.message = message.encoded[...]
                     }
                 }
                 var isSlow = false
                 if needed <= version, refusal == nil {
-                    if let known = slow[delivery.route], known.letter[...] == delivery.letter {
+                    if let known = slow[delivery.route], known.message[...] == delivery.message {
                         ((needed, refusal), isSlow) = (known.verdict, true)
                     } else {
-                        (needed, refusal) = Self.check(letter, by: program)
+                        (needed, refusal) = Self.check(message, by: program)
                         isSlow = loop.now >= deadline
                         if isSlow {
-                            slowLetters.withLock { $0[delivery.route] = (Array(delivery.letter), (needed, refusal)) }
+                            slowMessages.withLock { $0[delivery.route] = (Array(delivery.message), (needed, refusal)) }
                         }
                     }
                 }
@@ -150,7 +150,7 @@ final class MailDesk<Machine: Application>: MailReceiver {
                 if refusal != nil || entry.count > maximumBytes {
                     delivery.refusal = refusal
                     delivery.fit(into: maximumBytes)
-                    bytes = MailEntry.delivery(delivery).command
+                    bytes = DeliveryEntry.delivery(delivery).command
                 }
                 commands.append(EncodedCommand(bytes, requiredVersion: 0, session: nil))
                 if isSlow { break }
@@ -159,9 +159,9 @@ final class MailDesk<Machine: Application>: MailReceiver {
         }
     }
 
-    private static func check(_ letter: Letter, by program: any HasMail.Type) -> Verdict {
-        do { return (try program.requiredVersion(of: letter), nil) } catch {
-            return (letter.requiredVersion, CodedValue.reason(error))
+    private static func check(_ message: AddressedMessage, by program: any HasMail.Type) -> Verdict {
+        do { return (try program.requiredVersion(of: message), nil) } catch {
+            return (message.requiredVersion, CodedValue.reason(error))
         }
     }
 
@@ -169,22 +169,22 @@ final class MailDesk<Machine: Application>: MailReceiver {
 
     var isPaused: Bool { pauses.withLock { $0.waiting != nil } }
 
-    func marks(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void) {
-        look(failing: done) { machine, _ in done(.success(machine.context.mail.marks)) }
+    func progress(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void) {
+        look(failing: done) { machine, _ in done(.success(machine.context.messageStore.progress)) }
     }
 
-    func pause(_ done: @escaping @Sendable (Result<MailMarks, RaftError>) -> Void) {
+    func pause(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void) {
         look(failing: done) { [self] machine, node in
-            let marks = machine.context.mail.marks
+            let progress = machine.context.messageStore.progress
             // A service without such messages is saved group by group, and would not end the pause.
-            if !marks.isEmpty {
+            if !progress.isEmpty {
                 let number = pauses.withLock { pause in
                     pause = Pause(number: pause.number + 1, waiting: pause.waiting ?? [])
                     return pause.number
                 }
                 node.loop.after(Self.longestPause, Block { [self] in resume(number) })
             }
-            done(.success(marks))
+            done(.success(progress))
         }
     }
 

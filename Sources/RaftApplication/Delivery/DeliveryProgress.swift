@@ -1,27 +1,27 @@
 package import Raft
 
-/// What a group has sent and received on each route, without the letters.
-package struct MailMarks: Equatable, Sendable {
+/// What a group has sent and received on each route, without the messages.
+package struct DeliveryProgress: Equatable, Sendable {
     struct Outbox: Equatable {
-        let route: MailRoute
+        let route: MessageRoute
         /// Differs if the group is created again, and so begins its indexes again. Never 0.
         let origin: UInt64
-        /// The last letter that the group has forgotten, because it has arrived.
-        var confirmed = MailPosition()
-        var last = MailPosition()
+        /// The last message that the group has forgotten, because it has arrived.
+        var confirmed = MessagePosition()
+        var last = MessagePosition()
     }
 
     struct Inbox: Equatable {
-        let route: MailRoute
-        var receipt = MailReceipt()
+        let route: MessageRoute
+        var acknowledgement = Acknowledgement()
         var gap = Gap()
     }
 
     /// The harm of recoveries.
     struct Gap: Equatable {
-        /// Letters that had arrived in entries which the receiver has lost.
+        /// Messages that had arrived in entries which the receiver has lost.
         var lostCount: UInt64 = 0
-        /// Letters that have arrived from entries which the sender has lost.
+        /// Messages that have arrived from entries which the sender has lost.
         var unsentCount: UInt64 = 0
         /// Of the last one that was noticed.
         var time = LeaderTime(nanoseconds: 0)
@@ -34,25 +34,25 @@ package struct MailMarks: Equatable, Sendable {
 
     // MARK: Backups
 
-    /// Whether the snapshots of all groups are one moment: each letter that has arrived was sent, and each one that is
+    /// Whether the snapshots of all groups are one moment: each message that has arrived was sent, and each one that is
     /// forgotten has arrived.
     ///
-    /// - Parameter earlier: the marks from before the first snapshot. They show the gaps of recoveries, which no later
+    /// - Parameter earlier: the progress from before the first snapshot. They show the gaps of recoveries, which no later
     ///   attempt would close.
     /// - Returns: nil if they are not; otherwise a line for each such gap.
-    package static func gaps(in saved: [MailMarks], after earlier: [MailMarks]) -> [String]? {
-        let (sent, received) = (outboxes(in: saved), receipts(in: saved))
-        let (sentBefore, receivedBefore) = (outboxes(in: earlier), receipts(in: earlier))
+    package static func gaps(in saved: [DeliveryProgress], after earlier: [DeliveryProgress]) -> [String]? {
+        let (sent, received) = (outboxes(in: saved), acknowledgements(in: saved))
+        let (sentBefore, receivedBefore) = (outboxes(in: earlier), acknowledgements(in: earlier))
         var gaps: [String] = []
         for route in Set(sent.keys).union(received.keys).sorted() {
-            let (outbox, receipt) = (sent[route], received[route] ?? MailReceipt())
-            let isSameOrigin = outbox?.origin == receipt.origin
-            if receipt.last > (isSameOrigin ? outbox?.last : nil) ?? MailPosition() {
-                guard receivedBefore[route] == receipt else { return nil }
+            let (outbox, acknowledgement) = (sent[route], received[route] ?? Acknowledgement())
+            let isSameOrigin = outbox?.origin == acknowledgement.origin
+            if acknowledgement.last > (isSameOrigin ? outbox?.last : nil) ?? MessagePosition() {
+                guard receivedBefore[route] == acknowledgement else { return nil }
                 gaps.append(
                     "group \(route.source) has lost entries whose messages group \(route.destination) has applied")
             }
-            if let outbox, outbox.confirmed > (isSameOrigin ? receipt.last : MailPosition()) {
+            if let outbox, outbox.confirmed > (isSameOrigin ? acknowledgement.last : MessagePosition()) {
                 guard sentBefore[route]?.confirmed == outbox.confirmed else { return nil }
                 gaps.append("group \(route.destination) has lost messages from group \(route.source)")
             }
@@ -60,12 +60,12 @@ package struct MailMarks: Equatable, Sendable {
         return gaps
     }
 
-    private static func outboxes(in groups: [MailMarks]) -> [MailRoute: Outbox] {
+    private static func outboxes(in groups: [DeliveryProgress]) -> [MessageRoute: Outbox] {
         Dictionary(groups.flatMap(\.outboxes).map { ($0.route, $0) }) { first, _ in first }
     }
 
-    private static func receipts(in groups: [MailMarks]) -> [MailRoute: MailReceipt] {
-        Dictionary(groups.flatMap(\.inboxes).map { ($0.route, $0.receipt) }) { first, _ in first }
+    private static func acknowledgements(in groups: [DeliveryProgress]) -> [MessageRoute: Acknowledgement] {
+        Dictionary(groups.flatMap(\.inboxes).map { ($0.route, $0.acknowledgement) }) { first, _ in first }
     }
 
     // MARK: Bytes
@@ -81,7 +81,7 @@ package struct MailMarks: Equatable, Sendable {
         }
         for inbox in inboxes {
             bytes.put(inbox.route)
-            bytes.put(inbox.receipt)
+            bytes.put(inbox.acknowledgement)
             bytes.put(inbox.gap.lostCount)
             bytes.put(inbox.gap.unsentCount)
             bytes.put(inbox.gap.time.nanoseconds)
@@ -90,9 +90,9 @@ package struct MailMarks: Equatable, Sendable {
     }
 }
 
-extension MailMarks {
+extension DeliveryProgress {
     package init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
-        var rest = ByteReader(bytes, of: "marks of messages between actors")
+        var rest = ByteReader(bytes, of: "progress of messages between actors")
         for _ in 0..<(try rest.take(UInt32.self)) {
             outboxes.append(
                 Outbox(
@@ -100,25 +100,27 @@ extension MailMarks {
                     last: try rest.takePosition()))
         }
         while !rest.rest.isEmpty {
-            let (route, receipt) = (try rest.takeRoute(), try rest.takeReceipt())
+            let (route, acknowledgement) = (try rest.takeRoute(), try rest.takeAcknowledgement())
             let gap = Gap(
                 lostCount: try rest.take(UInt64.self), unsentCount: try rest.take(UInt64.self),
                 time: LeaderTime(nanoseconds: try rest.take(Int64.self)))
-            inboxes.append(Inbox(route: route, receipt: receipt, gap: gap))
+            inboxes.append(Inbox(route: route, acknowledgement: acknowledgement, gap: gap))
         }
     }
 
-    /// Reads the marks at the beginning of a group's snapshot. It may block.
+    /// Reads the progress at the beginning of a group's snapshot. It may block.
     package init(in snapshot: any SnapshotReader) throws {
         var contents = SnapshotContents(snapshot)
         _ = try contents.take(Int(clamping: snapshot.manifest.sessionBytes))
-        let hasMail = try MailSections.begins(&contents)
-        self = hasMail ? try MailMarks(decoding: MailSections.take(from: &contents)[...]) : MailMarks()
+        let hasMessages = try DeliverySections.begins(&contents)
+        self =
+            hasMessages
+            ? try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...]) : DeliveryProgress()
     }
 }
 
 /// What stands before the rest of an application's snapshot, once its actors have sent messages or remember keys.
-enum MailSections {
+enum DeliverySections {
     static let header = Array("RAFTMSG1".utf8)
 
     /// Removes the header, if it is there.

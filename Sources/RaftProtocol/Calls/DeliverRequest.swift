@@ -3,23 +3,25 @@ package import CRaftProtos
 internal import Raft
 
 /// `raft.host.v1.Shipment`: what the groups of one host send to the leader of a group.
-package struct Shipment: Hashable, MappedMessage {
-    package var parcels: [Parcel]
+package struct DeliverRequest: Hashable, MappedMessage {
+    package var batches: [MessageBatch]
     /// The caller cannot reach the leader.
     package var forwards: Bool
 
-    package init(parcels: [Parcel], forwards: Bool = false) { (self.parcels, self.forwards) = (parcels, forwards) }
+    package init(batches: [MessageBatch], forwards: Bool = false) {
+        (self.batches, self.forwards) = (batches, forwards)
+    }
 
     package static let format = MessageFormat(
-        raft__host__v1__shipment__init, Self(parcels: []), budget: ClientMethods.unpackBudget)
+        raft__host__v1__shipment__init, Self(batches: []), budget: ClientMethods.unpackBudget)
     package mutating func map(_ message: inout Raft__Host__V1__Shipment, _ field: FieldMapper) {
-        field.messages(&parcels, &message.parcels, &message.n_parcels)
+        field.messages(&batches, &message.parcels, &message.n_parcels)
         field(&forwards, &message.forwards)
     }
 }
 
 /// `raft.host.v1.Parcel`: messages from the actors of one group to those of another.
-package struct Parcel: Hashable, MappedMessage {
+package struct MessageBatch: Hashable, MappedMessage {
     package var entries: [[UInt8]]
 
     package init(entries: [[UInt8]]) { self.entries = entries }

@@ -1,22 +1,22 @@
-/// Decides which of a host's parcels for one group travel together. Pure.
+/// Decides which of a host's batches for one group travel together. Pure.
 ///
-/// With 32 groups there are 1,024 routes, so most parcels have a single message, and a call for each would cost more than
-/// the message. A parcel leaves at once while few calls are under way, and otherwise with the others that wait.
-struct ShipmentQueue {
+/// With 32 groups there are 1,024 routes, so most batches have a single message, and a call for each would cost more than
+/// the message. A batch leaves at once while few calls are under way, and otherwise with the others that wait.
+struct BatchQueue {
     struct Job {
-        let parcel: Parcel
+        let batch: MessageBatch
         let done: @Sendable (Result<[UInt8], RaftError>) -> Void
     }
 
     private static let maximumCallCount = 2
-    /// A single parcel may be larger.
-    static let maximumShipment = (entryCount: 256, bytes: 256 << 10)
+    /// A single batch may be larger.
+    static let maximumRequest = (entryCount: 256, bytes: 256 << 10)
 
-    /// Few for each route, because a courier waits for the end of its parcel.
+    /// Few for each route, because a sender waits for the end of its batch.
     private var waiting: [Job] = []
     private var callCount = 0
 
-    /// Returns what leaves now; nil if the parcel waits.
+    /// Returns what leaves now; nil if the batch waits.
     mutating func add(_ job: Job) -> [Job]? {
         guard callCount < Self.maximumCallCount else {
             waiting.append(job)
@@ -34,9 +34,9 @@ struct ShipmentQueue {
         }
         var (count, entryCount, byteCount) = (0, 0, 0)
         for job in waiting {
-            entryCount += job.parcel.entries.count
-            byteCount += job.parcel.entries.reduce(0) { $0 + $1.count }
-            let fits = entryCount <= Self.maximumShipment.entryCount && byteCount <= Self.maximumShipment.bytes
+            entryCount += job.batch.entries.count
+            byteCount += job.batch.entries.reduce(0) { $0 + $1.count }
+            let fits = entryCount <= Self.maximumRequest.entryCount && byteCount <= Self.maximumRequest.bytes
             guard count == 0 || fits else { break }
             count += 1
         }
