@@ -53,7 +53,7 @@ struct DeliveryTests {
     private struct Receiver {
         var store = MessageStore()
         var names: [String] = []
-        var gap: DeliveryProgress.Gap? { store.inboxes.first?.gap }
+        var gap: Inbox.Gap? { store.inboxes.first?.gap }
 
         @discardableResult
         mutating func take(_ deliveries: [Delivery]) throws -> Acknowledgement {
@@ -238,7 +238,7 @@ struct DeliveryTests {
             try successor.run(seconds: 1, to: &receiver)
             try stale.run(seconds: 20, to: &receiver)
         }
-        #expect(receiver.names == ["shared", "0", "1", "2", "3"] && receiver.gap == DeliveryProgress.Gap())
+        #expect(receiver.names == ["shared", "0", "1", "2", "3"] && receiver.gap == Inbox.Gap())
     }
 
     @Test("A gap is reported if a recovery keeps an uncommitted entry in the place of one whose message has arrived")
@@ -251,7 +251,7 @@ struct DeliveryTests {
         survivor.send("uncommitted", at: 7, term: 1)
         survivor.send("later", at: Self.jump, term: 2)
         try survivor.run(seconds: 1, to: &receiver)
-        #expect(receiver.names == ["shared", "committed", "later"] && receiver.gap != DeliveryProgress.Gap())
+        #expect(receiver.names == ["shared", "committed", "later"] && receiver.gap != Inbox.Gap())
     }
 
     @Test("Damaged entries, acknowledgements, progress and saved messages are refused or used, and never trap")

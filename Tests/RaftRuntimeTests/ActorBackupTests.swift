@@ -93,9 +93,9 @@ struct ActorBackupTests {
             lab.warnings.withLock { $0.count { $0.contains("the actors are not ready") } }
         }
         try await host(1, backsUp: true) { host in
-            let desks = try (0..<Relay.groupCount).map {
+            let receivers = try (0..<Relay.groupCount).map {
                 let node = try host.application.group("actors-\($0)-of-\(Relay.groupCount)")
-                return try #require(node.mailReceiver as? MailDesk<ActorGroup<Relay>>)
+                return try #require(node.batchReceiver as? MessageReceiver<ActorGroup<Relay>>)
             }
             let runner = host.actor(Runner.self, "0")
             try await runner.send(Pass(baton: 0), timeout: patience)
@@ -106,11 +106,11 @@ struct ActorBackupTests {
                 // A backup that began before the stall may have paused the groups.
                 let count = failureCount()
                 try await eventually("a failed backup", limit: patience) {
-                    failureCount() > count && !desks.contains(where: \.isPaused)
+                    failureCount() > count && !receivers.contains(where: \.isPaused)
                 }
                 let later = failureCount()
                 try await eventually("another failed backup", limit: patience) {
-                    try #require(desks.allSatisfy { !$0.isPaused })
+                    try #require(receivers.allSatisfy { !$0.isPaused })
                     return failureCount() > later
                 }
             }

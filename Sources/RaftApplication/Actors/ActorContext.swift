@@ -28,7 +28,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     private(set) var effects: [Target.Effect] = []
     /// Each with the reason why it cannot be sent, if there is one.
     private(set) var messages: [(message: AddressedMessage, fault: String?)] = []
-    var earlierMessages: (outboxes: [MessageStore.Outbox], groupCount: Int)?
+    var earlierMessages: (outboxes: [Outbox], groupCount: Int)?
     private(set) var isRemoved = false
     /// Whether there are timers, effects or messages. Asking the arrays would look up their types.
     private(set) var hasRequests = false

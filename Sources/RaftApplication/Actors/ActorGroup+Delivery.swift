@@ -31,12 +31,12 @@ extension ActorGroup: HasMail {
         let reply = try tables[kind.position].apply(
             try message.decoded(for: handler), by: handler, to: id, in: &context)
         context.sender = nil
-        guard message.purpose == .message, !message.note.isEmpty else { return }
+        guard message.wantsReply else { return }
         let answer = AddressedMessage(
             purpose: .reply, sender: message.receiver, receiver: message.sender,
             name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...])
         let stamp = context.stamp
-        context.messageStore.post(answer, on: route.reversed, in: stamp)
+        context.messageStore.enqueue(answer, on: route.reversed, in: stamp)
     }
 }
 

@@ -20,6 +20,8 @@ struct AddressedMessage: Sendable {
     /// the reason.
     var note: ArraySlice<UInt8> = []
 
+    var wantsReply: Bool { purpose == .message && !note.isEmpty }
+
     var text: String {
         "\(purpose == .returned ? "undelivered" : "message") \(name) to \(receiver), from \(sender)"
     }
@@ -66,14 +68,16 @@ struct AddressedMessage: Sendable {
 }
 
 extension AddressedMessage {
-    /// The sender as ``encoded`` has it.
-    static func mark(of sender: ActorAddress) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.put(sender)
-        return bytes
-    }
+    /// Finds the messages of one sender without decoding them.
+    struct SenderFilter {
+        /// The purpose and the required version precede the sender.
+        private static let offset = 5
+        private var address: [UInt8] = []
 
-    static func isFrom(_ mark: [UInt8], _ encoded: [UInt8]) -> Bool { encoded.dropFirst(5).starts(with: mark) }
+        init(_ sender: ActorAddress) { address.put(sender) }
+
+        func matches(_ encoded: [UInt8]) -> Bool { encoded.dropFirst(Self.offset).starts(with: address) }
+    }
 
     init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(bytes, of: "message between actors")
@@ -97,7 +101,7 @@ extension [UInt8] {
         put(short: address.id)
     }
 
-    /// What it cuts is too long to be a name or an id, and stays so.
+    /// Writes at most 300 bytes. Valid names and ids are shorter, so an invalid one is still invalid after the cut.
     mutating func put(short text: String) {
         var text = text
         text.withUTF8 { bytes in

@@ -6,27 +6,35 @@ internal import Raft
 /// Each route has at most one batch under way, so a slow receiver delays nobody else, and a flood of messages takes only a
 /// part of the receiver's log.
 struct SenderRules {
-    struct MessageBatch {
+    struct Batch {
         let route: MessageRoute
         var deliveries: [Delivery] = []
     }
 
     /// What to do now.
     struct Step {
-        var batches: [MessageBatch] = []
+        var batches: [Batch] = []
         /// Propose these entries.
         var confirmations: [DeliveryEntry] = []
         /// Look again after this time, even if nothing is applied.
         var wake: Duration?
     }
 
+    /// What this leader knows of a route. A new leader knows nothing, and begins with the oldest message.
     private struct Progress {
         var acknowledgement = Acknowledgement()
         var isSending = false
-        var isForeign = false
+        /// Whether the receiver has last heard another generation of this group.
+        var isTaken = false
         var failure: Failure?
         /// How many messages the last batch has delivered.
         var deliveredCount = 0
+    }
+
+    private struct Backlog {
+        let route: MessageRoute
+        let count: Int
+        let bytes: Int
     }
 
     private struct Failure {
@@ -36,7 +44,7 @@ struct SenderRules {
         let resumesAt: Instant
     }
 
-    static let maximumBatch = (count: 256, bytes: 256 << 10)
+    static let maximumBatch = SizeLimit(count: 256, bytes: 256 << 10)
     /// Batches grow from this size, because the receiver knows the cost of messages only once it has applied some.
     private static let smallBatchCount = 8
     /// One entry confirms all that has arrived in this time.
@@ -54,7 +62,7 @@ struct SenderRules {
     private var confirmsAt: Instant?
     private var wakesAt: Instant?
     /// A route that is at least half full.
-    private var crowded: (route: MessageRoute, count: Int, bytes: Int)?
+    private var crowded: Backlog?
 
     init(maximumCommandBytes: Int) { self.maximumCommandBytes = maximumCommandBytes }
 
@@ -62,17 +70,17 @@ struct SenderRules {
     ///   - applied: the last entry that has changed the state.
     ///   - mayConfirm: false during a pause for a backup.
     mutating func step(_ store: MessageStore, applied: LogIndex, now: Instant, mayConfirm: Bool = true) -> Step {
-        var (step, wake, confirmations) = (Step(), Instant?.none, [DeliveryEntry.Confirmation]())
+        var step = Step()
+        var wake: Instant?
+        var confirmations: [DeliveryEntry.Confirmation] = []
         crowded = nil
         for outbox in store.outboxes where !outbox.messages.isEmpty {
-            let route = outbox.mark.route
-            if outbox.messages.count >= MessageStore.maximumBacklog.count / 2
-                || outbox.byteCount >= MessageStore.maximumBacklog.bytes / 2
-            {
-                crowded = (route, outbox.messages.count, outbox.byteCount)
+            let route = outbox.route
+            if outbox.isHalfFull {
+                crowded = Backlog(route: route, count: outbox.messages.count, bytes: outbox.byteCount)
             }
             var progress = routes[route] ?? Progress()
-            progress.isForeign = progress.acknowledgement.isForeign(to: outbox.mark.origin, at: applied)
+            progress.isTaken = progress.acknowledgement.isOfAnotherGeneration(than: outbox.progress.origin, at: applied)
             let arrived = Self.arrivedCount(in: outbox, progress, applied: applied)
             if arrived > 0, mayConfirm, confirmingCount == 0 {
                 if let confirmsAt, now < confirmsAt {
@@ -92,7 +100,8 @@ struct SenderRules {
         }
         if !confirmations.isEmpty {
             step.confirmations = DeliveryEntry.confirming(confirmations, limit: maximumCommandBytes)
-            (confirmingCount, confirmsAt) = (step.confirmations.count, now + Self.confirmationInterval)
+            confirmingCount = step.confirmations.count
+            confirmsAt = now + Self.confirmationInterval
         }
         if let wake, wakesAt.map({ $0 <= now || wake < $0 }) ?? true {
             wakesAt = wake
@@ -101,30 +110,31 @@ struct SenderRules {
         return step
     }
 
-    private static func arrivedCount(in outbox: MessageStore.Outbox, _ progress: Progress, applied: LogIndex) -> Int {
-        guard progress.acknowledgement.origin == outbox.mark.origin else { return 0 }
-        guard progress.isForeign else { return outbox.count(through: progress.acknowledgement.last) }
+    private static func arrivedCount(in outbox: Outbox, _ progress: Progress, applied: LogIndex) -> Int {
+        guard progress.acknowledgement.origin == outbox.progress.origin else { return 0 }
+        guard progress.isTaken else { return outbox.count(through: progress.acknowledgement.last) }
         // The other generation has inherited the messages from before this one's recovery, too.
         let inherited = LogIndex(applied.rawValue - min(applied.rawValue, Acknowledgement.generationDistance))
         return outbox.count(through: MessagePosition(entry: LogID(term: 0, index: inherited)))
     }
 
-    private static func batch(of outbox: MessageStore.Outbox, from first: Int, _ progress: Progress, now: Instant)
-        -> MessageBatch
+    private static func batch(of outbox: Outbox, from first: Int, _ progress: Progress, now: Instant)
+        -> Batch
     {
-        var (batch, byteCount) = (MessageBatch(route: outbox.mark.route), 0)
-        let takesOver = progress.isForeign && now - (progress.failure?.since ?? now) >= takeoverDelay
+        var batch = Batch(route: outbox.route)
+        var byteCount = 0
+        let takesOver = progress.isTaken && now - (progress.failure?.since ?? now) >= takeoverDelay
         let limit =
-            progress.isForeign ? 1 : min(max(2 * progress.deliveredCount, smallBatchCount), maximumBatch.count)
+            progress.isTaken ? 1 : min(max(2 * progress.deliveredCount, smallBatchCount), maximumBatch.count)
         for offset in first..<min(outbox.messages.count, first + limit) {
-            let (entry, bytes) = outbox.messages[offset]
-            byteCount += bytes.count
+            let message = outbox.messages[offset]
+            byteCount += message.bytes.count
             guard offset == first || byteCount <= maximumBatch.bytes else { break }
             batch.deliveries.append(
                 Delivery(
-                    route: batch.route, origin: outbox.mark.origin, round: progress.acknowledgement.round,
-                    previous: outbox.position(at: offset - 1), entry: entry, isOldest: offset == 0,
-                    takesOver: takesOver, message: bytes[...]))
+                    route: batch.route, origin: outbox.progress.origin, round: progress.acknowledgement.round,
+                    previous: outbox.position(at: offset - 1), entry: message.entry, isOldest: offset == 0,
+                    takesOver: takesOver, message: message.bytes[...]))
         }
         return batch
     }
@@ -141,7 +151,7 @@ struct SenderRules {
         let count = (progress.failure?.count ?? 0) + 1
         let pause = min(Self.pauses.lowerBound * (1 << min(count - 1, 16)), Self.pauses.upperBound)
         let refusal =
-            progress.isForeign
+            progress.isTaken
             ? "it has messages from another generation of this group; this one follows after \(Self.takeoverDelay) without any"
             : "it has answered, but applied nothing"
         let failure = Failure(

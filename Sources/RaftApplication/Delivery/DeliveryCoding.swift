@@ -1,0 +1,44 @@
+internal import Raft
+
+// The stored forms of routes, positions and acknowledgements: see docs/reference/formats.md.
+
+extension [UInt8] {
+    mutating func put(_ route: MessageRoute) {
+        append(route.source)
+        append(route.destination)
+    }
+
+    mutating func put(entry: LogID) {
+        put(entry.term.rawValue)
+        put(entry.index.rawValue)
+    }
+
+    mutating func put(_ position: MessagePosition) {
+        put(entry: position.entry)
+        put(position.number)
+    }
+
+    mutating func put(_ acknowledgement: Acknowledgement) {
+        put(acknowledgement.origin)
+        put(acknowledgement.last)
+        put(acknowledgement.round)
+    }
+}
+
+extension ByteReader {
+    mutating func takeRoute() throws(RaftError) -> MessageRoute {
+        MessageRoute(source: try take(UInt8.self), destination: try take(UInt8.self))
+    }
+
+    mutating func takeEntry() throws(RaftError) -> LogID {
+        LogID(term: Term(try take(UInt64.self)), index: LogIndex(try take(UInt64.self)))
+    }
+
+    mutating func takePosition() throws(RaftError) -> MessagePosition {
+        MessagePosition(entry: try takeEntry(), number: try take(UInt64.self))
+    }
+
+    mutating func takeAcknowledgement() throws(RaftError) -> Acknowledgement {
+        Acknowledgement(origin: try take(UInt64.self), last: try takePosition(), round: try take(UInt32.self))
+    }
+}
