@@ -59,10 +59,17 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     /// Until every member has that version, commands and snapshots are written as before. So a command that existed before
     /// may use the time, the caller, timers and effects only if ``ApplicationContext/hasTime``.
     static var firstVersion: UInt32 { get }
+
+    /// For the library; nil unless this is an ``ActorGroup``.
+    @_documentation(visibility: internal)
+    static var actorHooks: ActorHooks<Self>? { get }
 }
 
 extension Application {
     public static var firstVersion: UInt32 { 0 }
+
+    @_documentation(visibility: internal)
+    public static var actorHooks: ActorHooks<Self>? { nil }
 
     public static var migrations: [StateMigration<Self>] { [] }
 

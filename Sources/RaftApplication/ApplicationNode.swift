@@ -185,9 +185,12 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
 
     /// Without one, only a node that holds all actors delivers their messages.
-    package func setCarrier(_ carrier: @escaping MailCarrier) { duties.sender.setCarrier(carrier) }
+    package func setTransport(_ transport: any BatchTransport) {
+        duties.receiver?.transport = transport
+        duties.lookSoon()
+    }
 
-    package var batchReceiver: (any BatchReceiver)? { Machine.self is any HasMail.Type ? duties.sender.receiver : nil }
+    package var batchReceiver: (any BatchReceiver)? { duties.receiver }
 
     /// Nil unless this node leads.
     package var agendaStatus: AgendaStatus? { duties.status }

@@ -49,10 +49,10 @@ private enum Inboxes: ActorService {
 @Suite("Batches on their way to a leader", .loopbackRange, .timeLimit(.minutes(20)))
 struct MessageBatchTests {
     private func job(_ sizes: [Int]) -> BatchQueue.Job {
-        BatchQueue.Job(batch: MessageBatch(entries: sizes.map { Array(repeating: 7, count: $0) })) { _ in }
+        BatchQueue.Job(batch: sizes.map { Array(repeating: 7, count: $0) }) { _ in }
     }
 
-    private func sizes(_ jobs: [BatchQueue.Job]?) -> [[Int]]? { jobs?.map { $0.batch.entries.map(\.count) } }
+    private func sizes(_ jobs: [BatchQueue.Job]?) -> [[Int]]? { jobs?.map { $0.batch.map(\.count) } }
 
     @Test("A lone batch leaves at once, and those that have waited leave together, in order")
     func together() {
@@ -65,8 +65,8 @@ struct MessageBatchTests {
     @Test("A request stays within its limits, but takes any single batch")
     func limits() {
         var queue = BatchQueue()
-        let (entryCount, bytes) = BatchQueue.maximumRequest
-        let many = Array(repeating: 1, count: entryCount)
+        let bytes = BatchQueue.maximumRequest.bytes
+        let many = Array(repeating: 1, count: BatchQueue.maximumRequest.count)
         for batch in [[1], [1], [bytes + 1], [bytes - 1], [1], [1], many] { _ = queue.add(job(batch)) }
         #expect((1...5).map { _ in sizes(queue.ended()) } == [[[bytes + 1]], [[bytes - 1], [1]], [[1]], [many], nil])
     }

@@ -1,9 +1,7 @@
 internal import Raft
 internal import RaftCodable
 
-extension ActorGroup: HasMail {
-    var holdsAllGroups: Bool { index == nil }
-
+extension ActorGroup {
     static func requiredVersion(of message: AddressedMessage) throws -> UInt32 {
         try ActorID.check(message.receiver.id)
         let kind = try ActorCatalog.of(Service.self).kind(named: message.receiver.kind)

@@ -41,22 +41,22 @@ package protocol ActorNode: Sendable {
         done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
 }
 
-/// Only ``ActorGroup`` conforms. A conditional conformance cannot name its service.
-package protocol InspectedGroup: Application {
-    /// Copies what the answer needs, and returns how to encode it.
-    static func prepare(
-        _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationNode<Self>
-    ) throws -> @Sendable () throws -> [UInt8]
+extension ApplicationNode {
+    package var actorNode: (any ActorNode)? { Machine.actorHooks.map { InspectedNode(node: self, actors: $0) } }
 }
 
-extension ApplicationNode: ActorNode where Machine: InspectedGroup {
-    package var redirection: RaftError? {
+private struct InspectedNode<Machine: Application>: ActorNode {
+    let node: ApplicationNode<Machine>
+    let actors: ActorHooks<Machine>
+    private var raft: RaftNode<HostedApplication<Machine>> { node.raft }
+
+    var redirection: RaftError? {
         raft.withStatus {
             $0.role == .leader ? nil : RaftError(.notLeader, "host \($0.id) does not lead", leader: $0.leader)
         }
     }
 
-    package func answer(
+    func answer(
         _ inspection: ActorInspection, for caller: String?, timeout: Duration?, on loop: any Loop,
         done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) {
@@ -72,7 +72,7 @@ extension ApplicationNode: ActorNode where Machine: InspectedGroup {
                 .mapError { RaftError(.invalidConfiguration, CodedValue.reason($0)) }
         }
         raft.lookWithIndex(.linearizable, timeout: timeout, forClient: true) { [self] hosted, _ in
-            let prepared = scoped { try Machine.prepare(inspection, from: hosted, on: self) }
+            let prepared = scoped { try actors.inspect(inspection, hosted, node) }
             loop.post(Block { done(prepared.flatMap { scoped($0) }) })
         } failure: {
             done(.failure($0))
@@ -80,8 +80,8 @@ extension ApplicationNode: ActorNode where Machine: InspectedGroup {
     }
 }
 
-extension ActorGroup: InspectedGroup {
-    package static func prepare(
+extension ActorGroup {
+    static func prepare(
         _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationNode<Self>
     ) throws -> @Sendable () throws -> [UInt8] {
         let group = hosted.application

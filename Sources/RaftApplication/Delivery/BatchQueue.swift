@@ -4,13 +4,13 @@
 /// the message. A batch leaves at once while few calls are under way, and otherwise with the others that wait.
 struct BatchQueue {
     struct Job {
-        let batch: MessageBatch
-        let done: @Sendable (Result<[UInt8], RaftError>) -> Void
+        let batch: EncodedBatch
+        let done: @Sendable (BatchResult) -> Void
     }
 
     private static let maximumCallCount = 2
     /// A single batch may be larger.
-    static let maximumRequest = (entryCount: 256, bytes: 256 << 10)
+    static let maximumRequest = SizeLimit(count: 256, bytes: 256 << 10)
 
     /// Few for each route, because a sender waits for the end of its batch.
     private var waiting: [Job] = []
@@ -32,11 +32,13 @@ struct BatchQueue {
             callCount -= 1
             return nil
         }
-        var (count, entryCount, byteCount) = (0, 0, 0)
+        var count = 0
+        var entryCount = 0
+        var byteCount = 0
         for job in waiting {
-            entryCount += job.batch.entries.count
-            byteCount += job.batch.entries.reduce(0) { $0 + $1.count }
-            let fits = entryCount <= Self.maximumRequest.entryCount && byteCount <= Self.maximumRequest.bytes
+            entryCount += job.batch.count
+            byteCount += job.batch.reduce(0) { $0 + $1.count }
+            let fits = entryCount <= Self.maximumRequest.count && byteCount <= Self.maximumRequest.bytes
             guard count == 0 || fits else { break }
             count += 1
         }

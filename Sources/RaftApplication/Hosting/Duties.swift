@@ -40,7 +40,9 @@ final class Duties<Machine: Application>: Sendable {
         var checksTimeAt = Instant.zero
     }
 
-    let sender: MessageSender<Machine>
+    /// Both are nil unless the application holds actors.
+    let receiver: MessageReceiver<Machine>?
+    private let sender: MessageSender<Machine>?
     private weak let node: Node?
     private let loop: any Loop
     private let clock: NodeTime
@@ -58,12 +60,16 @@ final class Duties<Machine: Application>: Sendable {
         isOnHost = settings.environment.share != nil
         version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
-        sender = MessageSender(node, settings, logger: logger)
-        sender.onNews.set { [weak self] in self?.lookSoon() }
+        receiver = Machine.actorHooks.map {
+            MessageReceiver(node, $0, maximumCommandBytes: settings.maximumCommandBytes)
+        }
+        sender = receiver.map { MessageSender(node, beside: $0, logger: logger) }
+        receiver?.onResume.set { [weak self] in self?.lookSoon() }
+        sender?.onNews.set { [weak self] in self?.lookSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
-            sender.lead(nil)
+            sender?.endLeading()
             if let term { catchUp(term) }
         }
     }
@@ -88,7 +94,7 @@ final class Duties<Machine: Application>: Sendable {
         guard var status = known else { return nil }
         let reading = clock.read()
         (status.offset, status.skews) = (reading.offset, reading.agreed.map(clock.skews) ?? [])
-        sender.addStatus(to: &status, time: reading.time)
+        sender?.addStatus(to: &status, time: reading.time)
         return status
     }
 
@@ -114,7 +120,7 @@ final class Duties<Machine: Application>: Sendable {
             state.withLock { state in
                 guard state.term == term else { return }
                 state.rules = rules
-                sender.lead((term, messageStore))
+                sender?.beginLeading(in: term, with: messageStore)
             }
             follow(term, machine, index)
         } failure: { [self] _ in
@@ -161,7 +167,7 @@ final class Duties<Machine: Application>: Sendable {
 
     private func act(on machine: borrowing HostedApplication<Machine>) {
         act(on: machine.context)
-        sender.act(on: machine)
+        sender?.act(on: machine)
     }
 
     private func act(on context: ApplicationContext<Machine>) {

@@ -7,14 +7,14 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     public private(set) var application: Machine
     var context = ApplicationContext<Machine>()
     /// Nil unless it holds actors.
-    let office: PostOffice<Machine>?
+    let messageApplier: MessageApplier<Machine>?
 
     /// So that one entry does not hold up the commands behind it.
     static var maximumTimersPerEntry: Int { 1000 }
 
     package init(_ application: Machine) {
         self.application = application
-        office = (application as? any HasMail)?.postOffice as? PostOffice<Machine>
+        messageApplier = Machine.actorHooks.map { MessageApplier($0, of: application) }
     }
 
     package var timerCount: Int { context.timers.count }
@@ -95,7 +95,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             return HostedOutput(content: .upkeep)
         case .messages(let time, let entry):
             context.begin(id, at: time, for: nil)
-            let acknowledgement = try context.apply(entry, to: &application, office)
+            guard let messageApplier else {
+                throw RaftError(.corrupt, "the entry is for actors, and \(Machine.self) has none")
+            }
+            let acknowledgement = try messageApplier.apply(entry, to: &application, in: &context)
             return HostedOutput(content: acknowledgement.map { .acknowledgement($0) } ?? .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
@@ -128,7 +131,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
         let own = try application.snapshot(for: applicationVersion)
         if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
-        defer { office?.onSnapshot(()) }
+        defer { messageApplier?.onSnapshot(()) }
         return StateSnapshot { [context] sink in
             if !context.messageStore.isEmpty || !context.keys.isEmpty {
                 try sink(DeliverySections.header[...])
@@ -148,9 +151,9 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         context = ApplicationContext()
-        if office != nil, try DeliverySections.begins(&contents) {
-            let marks = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
-            context.messageStore = try MessageStore(marks, messages: DeliverySections.take(from: &contents)[...])
+        if messageApplier != nil, try DeliverySections.begins(&contents) {
+            let progress = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
+            context.messageStore = try MessageStore(progress, messages: DeliverySections.take(from: &contents)[...])
             context.keys = try MessageKeys(decoding: DeliverySections.take(from: &contents)[...])
         }
         if try contents.take(Self.header.count, keeping: true) == Self.header {

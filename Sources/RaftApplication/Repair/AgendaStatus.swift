@@ -10,6 +10,8 @@ package struct AgendaStatus: Sendable {
     var hasPerformer = true
     /// Of the messages between actors: those that are not known to have arrived, and those that could not be delivered.
     package var messageCount = 0, returnedMessageCount = 0
+    /// Whether one of the problems is a gap that a recovery has left.
+    package var hasMessageGap = false
     var deliveryProblems: [String] = []
 
     /// Well above the tolerance, because a late answer makes a clock seem behind.

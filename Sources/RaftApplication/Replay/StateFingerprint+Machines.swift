@@ -29,7 +29,7 @@ extension HostedApplication: HasAgenda {
             fingerprinter.add(context.timers.records, as: "(timers)")
             fingerprinter.add(context.effects.records, as: "(effects)")
         }
-        if office != nil {
+        if messageApplier != nil {
             fingerprinter.add(context.messageStore.isEmpty ? 0 : context.messageStore.digest, as: "(messages)")
         }
         return application

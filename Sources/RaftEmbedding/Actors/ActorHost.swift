@@ -72,46 +72,11 @@ public final class ActorHost<Service: ActorService>: Sendable {
     }
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
-    func carryMessages() async {
-        typealias Departure = (group: Int, isRelay: Bool, queue: Locked<BatchQueue>, jobs: [BatchQueue.Job])
-        let (departures, ready) = AsyncStream.makeStream(of: Departure.self)
-        func carrier(isRelay: Bool) -> MailCarrier {
-            let queues = groups.map { _ in Locked(BatchQueue()) }
-            return { group, entries, done in
-                guard queues.indices.contains(group),
-                    let jobs = queues[group].withLock({
-                        $0.add(.init(batch: MessageBatch(entries: entries), done: done))
-                    })
-                else { return }
-                ready.yield((group, isRelay, queues[group], jobs))
-            }
-        }
-        application.setCarrier(carrier(isRelay: false), relay: carrier(isRelay: true))
-        await withDiscardingTaskGroup { tasks in
-            for await (group, isRelay, queue, first) in departures {
-                tasks.addTask { [self, router = groups[group].router] in
-                    var next: [BatchQueue.Job]? = first
-                    while let jobs = next {
-                        // What is passed on takes no detour of its own, so no batch goes in a circle.
-                        let acknowledgements = await DeliverRequest(batches: jobs.map(\.batch))
-                            .send(through: router, detour: isRelay ? nil : detour(to: group))
-                        next = queue.withLock { $0.ended() }
-                        for (job, acknowledgement) in zip(jobs, acknowledgements) { job.done(acknowledgement) }
-                    }
-                }
-            }
-        }
-    }
-
-    private func detour(to group: Int) -> DeliverRequest.Detour? {
-        let unreachable = status.unreachableHosts
-        guard !unreachable.isEmpty else { return nil }
-        let own = try? application.group(names[group])
-        let known = own.map { [$0] } ?? names.compactMap { try? application.group($0) }
-        let voters = Set(known.flatMap { $0.raft.withStatus { $0.configuration?.voters ?? [] } })
-        let isCutOff = own?.raft.withStatus { $0.leader.map { unreachable.contains($0.id) } ?? true }
-        return DeliverRequest.Detour(
-            hosts: Array(voters.subtracting(unreachable + [id])), comesFirst: isCutOff ?? false)
+    func deliverMessages() async {
+        let network = RoutedDeliveryNetwork()
+        application.setTransport(
+            BatchRouter(on: application.raft.host, groups: names, network, seed: .random(in: .min ... .max)))
+        await network.run(with: groups.map(\.router))
     }
 
     /// Returns when the task is cancelled.

@@ -1,7 +1,7 @@
 extension MachineCall {
     /// Serves `ClientMethods.inspectActors`. The role of the caller has been checked.
     func inspectActors() throws(RPCStatus) {
-        guard let actors = node as? any ActorNode else { throw RPCStatus(refusing: "group \(group) holds no actors") }
+        guard let actors = node.actorNode else { throw RPCStatus(refusing: "group \(group) holds no actors") }
         if let redirection = actors.redirection { throw RPCStatus(redirection) }
         let inspection = try reading("request") {
             try CodedValue.message(ActorInspection.self, from: call.request, isStrict: true)

@@ -64,7 +64,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
                     return .none
                 }
                 group.addTask {
-                    await host.carryMessages()
+                    await host.deliverMessages()
                     return .none
                 }
                 defer { group.cancelAll() }

@@ -19,6 +19,8 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     var problem: String? { get }
     /// Nil unless it holds actors.
     var batchReceiver: (any BatchReceiver)? { get }
+    /// Nil unless it holds actors.
+    var actorNode: (any ActorNode)? { get }
 
     /// - Parameter encode: for outputs that are not stored.
     func propose(
@@ -40,6 +42,7 @@ extension RaftNode: ServingNode {
     package var gauges: [String: Double] { [:] }
     package var problem: String? { nil }
     package var batchReceiver: (any BatchReceiver)? { nil }
+    package var actorNode: (any ActorNode)? { nil }
 
     package func propose(
         _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,

@@ -11,29 +11,20 @@ public final class ApplicationHost<Machine: Application>: Sendable {
     private let replicas: LocalReplicas<ApplicationNode<Machine>>
     /// Performers are set under this lock, so that a replica that begins meanwhile gets the current one.
     private let effects = Locked<Effects?>(nil)
-    private struct Carrier {
-        let carry, relay: MailCarrier
-
-        func serve(_ node: ApplicationNode<Machine>) {
-            node.setCarrier(carry)
-            node.batchReceiver?.setRelay(relay)
-        }
-    }
-    private let carrier = Locked<Carrier?>(nil)
+    private let transport = Locked<(any BatchTransport)?>(nil)
 
     /// Call it before the host starts.
     init(_ server: GroupServer<ApplicationNode<Machine>>) {
         (raft, replicas) = (RaftHost(server), server.replicas)
-        replicas.onNew.set { [effects, carrier] name, node in
+        replicas.onNew.set { [effects, transport] name, node in
             effects.withLock { Self.give($0, to: node, of: name) }
-            carrier.withLock { $0 }?.serve(node)
+            if let transport = transport.withLock({ $0 }) { node.setTransport(transport) }
         }
     }
 
-    func setCarrier(_ carry: @escaping MailCarrier, relay: @escaping MailCarrier) {
-        let new = Carrier(carry: carry, relay: relay)
-        carrier.withLock { $0 = new }
-        for node in replicas.all.values { new.serve(node) }
+    func setTransport(_ new: any BatchTransport) {
+        transport.withLock { $0 = new }
+        for node in replicas.all.values { node.setTransport(new) }
     }
 
     /// The id of this host, which is that of its node in every group.

@@ -57,12 +57,25 @@ extension SimulatedMember where Machine: Application {
                 // Meanwhile the leader may fail, and the next one repeats the effect.
                 loop.after(.milliseconds(20), Block { ended(error) })
             })
-        let delays = Locked(RandomSource(seed: parts.seed))
-        node.setCarrier { [loop = parts.loops.loop, receiver = node.batchReceiver] _, entries, done in
-            // Half of the batches are slow, so that one route often overtakes several others.
-            let delay = delays.withLock { $0.next() % ($0.next() % 2 == 0 ? 5 : 500) }
-            loop.after(.milliseconds(delay), Block { receiver?.receive(entries, on: loop, done) })
-        }
+        node.setTransport(
+            DelayingTransport(
+                receiver: node.batchReceiver, loop: parts.loops.loop, delays: Locked(RandomSource(seed: parts.seed))))
         self.init(node)
+    }
+}
+
+/// Brings the batches of a node that holds all actors back to it.
+private struct DelayingTransport: BatchTransport {
+    /// Weak, because the receiver keeps its transport.
+    weak var receiver: (any BatchReceiver)?
+    let loop: any Loop
+    let delays: Locked<RandomSource>
+
+    func send(
+        _ batch: EncodedBatch, toGroup group: Int, isForwarded: Bool, _ done: @escaping @Sendable (BatchResult) -> Void
+    ) {
+        // Half of the batches are slow, so that one route often overtakes several others.
+        let delay = delays.withLock { $0.next() % ($0.next() % 2 == 0 ? 5 : 500) }
+        loop.after(.milliseconds(delay), Block { receiver?.receive(batch, on: loop, done) })
     }
 }

@@ -3,6 +3,16 @@ internal import Raft
 internal import RaftApplication
 internal import RaftStorage
 
+typealias MailCarrier = @Sendable (Int, EncodedBatch, @escaping @Sendable (BatchResult) -> Void) -> Void
+
+private struct CarrierTransport: BatchTransport {
+    let carry: MailCarrier
+
+    func send(
+        _ batch: EncodedBatch, toGroup group: Int, isForwarded: Bool, _ done: @escaping @Sendable (BatchResult) -> Void
+    ) { carry(group, batch, done) }
+}
+
 /// A replica in a ``MailSimulation``: its disk and its process.
 final class BankMember: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
@@ -93,7 +103,7 @@ final class BankMember: @unchecked Sendable {
                         loop: loops[0], disk: loops[1], apply: loops[2], reads: loops[3], builds: loops[4]),
                     bootstrap: founders, snapshots: snapshots, peers: peers, seed: seed, logger: logger)
             })
-        node.setCarrier(carrier(lifetime))
+        node.setTransport(CarrierTransport(carry: carrier(lifetime)))
         process = Process(node: node, lifetime: lifetime, loops: loops, snapshots: snapshots, traps: traps)
         node.raft.start { _ in }
     }

@@ -1,0 +1,25 @@
+extension BatchRouter {
+    /// - Parameter names: those of the groups, by their indexes.
+    package convenience init(
+        on host: GroupHost<some StateMachine>, groups names: [String], _ network: any DeliveryNetwork, seed: UInt64
+    ) {
+        // The host's nodes keep this router.
+        self.init(network, seed: seed) { [weak host] group in
+            names.indices.contains(group) ? host?.detour(to: names[group]) : nil
+        }
+    }
+}
+
+extension GroupHost {
+    fileprivate func detour(to name: String) -> Detour? {
+        let unreachable = status.unreachableHosts
+        guard !unreachable.isEmpty else { return nil }
+        guard let replica = group(name)?.node else {
+            let known = allGroups.values.flatMap { $0.node.withStatus { $0.configuration?.voters ?? [] } }
+            return Detour(from: id, unreachable: unreachable, knownHosts: known)
+        }
+        return replica.withStatus {
+            Detour(from: id, unreachable: unreachable, voters: $0.configuration?.voters ?? [], leader: $0.leader?.id)
+        }
+    }
+}
