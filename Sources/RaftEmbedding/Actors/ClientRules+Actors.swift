@@ -1,4 +1,12 @@
 extension ClientRules {
+    /// The rules of a host of actors.
+    package init<Service>(of _: Service.Type, in layout: GroupLayout) where Machine == ActorGroup<Service> {
+        self.init()
+        allowActors()
+        refusalOfGroup = { layout.refusal(of: $0) }
+        check = { group, command in layout.index(of: group).flatMap(command.misrouting) ?? command.keyFault }
+    }
+
     /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
     public mutating func allowActors<Service>() where Machine == ActorGroup<Service> {
         func add<Asked: ActorQuery>(query _: Asked.Type) {

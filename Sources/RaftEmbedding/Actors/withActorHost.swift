@@ -40,11 +40,9 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
     let layout = try GroupLayout(of: service, bootstraps: settings.origin == .bootstrap)
-    var (configuration, clients) = (configuration, ClientRules<ActorGroup<Service>>())
+    var configuration = configuration
     configuration.layout = layout
-    clients.allowActors()
-    clients.refusalOfGroup = { layout.refusal(of: $0) }
-    clients.check = { group, command in layout.index(of: group).flatMap(command.misrouting) ?? command.keyFault }
+    let clients = ClientRules(of: service, in: layout)
     return try await withApplicationHost(
         settings, configuration, clients, logger,
         application: { name in

@@ -9,9 +9,10 @@ final class MachineService<Machine: StateMachine>: Sendable {
     let audit: AuditLog
     let kept: KeptResults
 
-    init(_ rules: ClientRules<Machine>, _ shared: SharedServices, isForHosts: Bool = false) {
+    init(_ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, isForHosts: Bool = false) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
-        (audit, kept) = (shared.audit, KeptResults(shared.loop))
+        self.audit = audit
+        kept = KeptResults(timers)
     }
 
     /// - Parameters:
@@ -61,7 +62,8 @@ extension ServiceTable {
             }
             return
         }
-        let (service, loop) = (MachineService(rules, shared), shared.thread(named: "raft-clients"))
+        let service = MachineService(rules, audit: shared.audit, timers: shared.loop)
+        let loop = shared.thread(named: "raft-clients")
         for method in ClientMethods.ofMachines { register(method) { service.serve($0, on: node, loop: loop) } }
         onRefusal = shared.audit.recordRefusal(of:_:)
         self = behind(node.raft.gate)

@@ -1,21 +1,22 @@
 /// Passes commands and queries to the replicas of a host, and tells callers where the other groups are.
-final class GroupClientService<Node: ServingNode>: Sendable {
+package final class GroupClientService<Node: ServingNode>: Sendable {
     private let host: GroupHost<Node.Replicated>
     private let replicas: LocalReplicas<Node>
     private let forClients, forHosts: MachineService<Node.Served>
     /// The calls that wait while the hosts are asked for a group.
     private let searches = Locked<[String: [ServerCall]]>([:])
 
-    init(
+    package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        _ shared: SharedServices
+        audit: AuditLog, timers: any Loop
     ) {
         (self.host, self.replicas) = (host, replicas)
-        (forClients, forHosts) = (MachineService(rules, shared), MachineService(rules, shared, isForHosts: true))
+        forClients = MachineService(rules, audit: audit, timers: timers)
+        forHosts = MachineService(rules, audit: audit, timers: timers, isForHosts: true)
     }
 
     /// The methods for clients.
-    var table: ServiceTable {
+    package var table: ServiceTable {
         var table = ServiceTable()
         table.register(ClientMethods.callGroup) { [self] call in
             guard !forClients.rules.isEmpty else {
@@ -34,7 +35,7 @@ final class GroupClientService<Node: ServingNode>: Sendable {
     }
 
     /// Serves a call of the program on this host or another one.
-    @Sendable func serveHost(_ call: ServerCall) {
+    @Sendable package func serveHost(_ call: ServerCall) {
         call.answering { () throws(RPCStatus) in try serve(call, forHost: true) }
     }
 

@@ -3,18 +3,17 @@ internal import RaftStorage
 
 /// Produces a ``HostBackup``: lists the groups of all hosts, and then fetches one snapshot after the other. It holds one piece
 /// in memory, and fails unless it gets every group.
-final class GroupCollector<Machine: StateMachine>: BackupSource {
+package final class GroupCollector<Machine: StateMachine>: BackupSource {
     private static var callTimeout: Duration { .seconds(30) }
     private static var buildTimeout: Duration { .seconds(600) }
 
-    private(set) var manifest: SnapshotManifest
-    var summary: String {
+    package private(set) var manifest: SnapshotManifest
+    package var summary: String {
         "with \(saved.count) groups" + (gaps.isEmpty ? "" : " (since a recovery, \(gaps.joined(separator: "; ")))")
     }
 
     private let service: HostBackupService<Machine>
-    private let folder: BackupFolder
-    private let progress: () throws -> Void
+    private let writer: any BackupWriter
     /// How long a step is repeated, as during an election or a move.
     private let patience: Duration
     /// Nil before the hosts were asked.
@@ -23,26 +22,28 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private var roll: [NodeID]?
     /// The hosts that keep each group's snapshot of one moment; empty if the groups do not depend on each other.
     private var cut: [String: (host: NodeID, marks: DeliveryProgress)] = [:]
-    private var gaps: [String] = []
+    /// The harm of earlier recoveries that the snapshots show.
+    package private(set) var gaps: [String] = []
     private var saved: [String] = []
     private var deleted: [String] = []
     /// The last piece of an incomplete snapshot, and the checksum up to its end.
     private var reading: (host: NodeID, piece: SnapshotPiece, checksum: UInt32)?
     private var host: GroupHost<Machine> { service.host }
 
-    init(_ service: HostBackupService<Machine>, _ job: BackupJob) throws {
-        (self.service, folder, progress) = (service, job.folder, job.progress)
-        patience = min(job.interval, .seconds(60))
+    package init(_ service: HostBackupService<Machine>, _ writer: any BackupWriter, id: UInt64) throws {
+        self.service = service
+        self.writer = writer
+        patience = min(writer.interval, .seconds(60))
         let generation = service.host.generation
         let indexes = generation.backupIndexes
-        let last = try folder.contents().complete.last { indexes.contains($0.index) }?.index
+        let last = try writer.newestIndex(in: indexes)
         manifest = try HostBackup.manifest(
-            id: .random(in: .min ... .max),
+            id: id,
             index: last.map { min($0, indexes.upperBound.previous).next } ?? indexes.lowerBound,
             generation: generation.id, by: service.host.id)
     }
 
-    func next() throws -> [UInt8]? {
+    package func next() throws -> [UInt8]? {
         guard let bytes = try nextPart() else {
             // Such a backup would push out those of hosts that have since been wiped.
             guard !saved.isEmpty else { throw RaftError(.unavailable, "the hosts have no group") }
@@ -186,7 +187,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
     private func begin(_ name: String, at source: NodeID, _ firstPiece: [UInt8]) throws -> [UInt8] {
         let piece = try SnapshotPiece(decoding: firstPiece, at: 0)
         guard !piece.manifest.configuration.contains(ClusterConfiguration.endMark) else { return noteDeleted(name) }
-        try folder.checkSpace(for: piece.manifest.byteCount)
+        try writer.checkSpace(for: piece.manifest.byteCount)
         let bytes = try take(piece, from: source, after: 0)
         saved.append(name)
         return HostBackup.record(of: name, piece.manifest) + bytes
@@ -242,7 +243,7 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
         within timeout: Duration = callTimeout,
         _ work: @escaping @Sendable (@escaping @Sendable (Value) -> Void) -> Void
     ) throws -> Value {
-        try progress()
+        try writer.checkProgress()
         let (result, arrival, end) = (Locked<Value?>(nil), DispatchSemaphore(value: 0), host.loop.now + timeout)
         host.loop.post(
             Block {
@@ -252,8 +253,8 @@ final class GroupCollector<Machine: StateMachine>: BackupSource {
                 }
             })
         repeat {
-            _ = arrival.wait(timeout: .now() + .milliseconds(100))
-            try progress()
+            writer.wait(for: arrival)
+            try writer.checkProgress()
             if let value = result.withLock({ $0 }) { return value }
         } while host.loop.now < end
         throw RaftError(.deadlineExceeded, "there was no answer in \(timeout.components.seconds) s")

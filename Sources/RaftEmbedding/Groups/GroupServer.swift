@@ -100,9 +100,13 @@ final class GroupServer<Node: ServingNode>: Sendable {
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
         replays = HostReplayChecks(shared)
-        replicas = LocalReplicas(replays, clients: calls)
+        replicas = LocalReplicas(makeClientLoop: calls.makeLoop) { [replays] plan throws(RaftError) in
+            var configuration = plan.configuration
+            configuration.environment.replayCheck = replays.check(of: plan.incarnation)
+            return try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
+        }
         host.owner = replicas
-        clients = GroupClientService(host, replicas, rules, shared)
+        clients = GroupClientService(host, replicas, rules, audit: shared.audit, timers: loop)
     }
 
     /// Closes everything if the program does not fit the data.
@@ -158,8 +162,10 @@ final class GroupServer<Node: ServingNode>: Sendable {
         shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.serve(clients: clients.table)
         wire.serve(HostMethods.inGroup, clients.serveHost)
-        let backupService = HostBackupService(host, wire) { [replicas] in replicas[$0]?.batchReceiver }
-        backupService.offer()
+        let backupService = HostBackupService(host, TLSHostCalls(host: host, wire: wire)) { [replicas] in
+            replicas[$0]?.batchReceiver
+        }
+        for method in backupService.methods { wire.serve(method, backupService.serve) }
         shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
             thread.post(Block { replays.flush(for: log) })
         }

@@ -1,7 +1,6 @@
 /// Implements the methods of Protos/admin.proto for a host of many groups.
 final class GroupService<Node: ServingNode>: Sendable {
     typealias Machine = Node.Replicated
-    private static var pageCount: Int { 4000 }
 
     private let host: GroupHost<Machine>
     private let replicas: LocalReplicas<Node>
@@ -117,61 +116,14 @@ final class GroupService<Node: ServingNode>: Sendable {
     }
 
     private func list(after: String) -> GroupList {
-        let (groups, failures, status) = (host.allGroups, host.failures, host.status)
-        let names = Set(groups.keys).union(failures.keys).filter { $0 > after }.sorted()
-        var list = GroupList(host: host.id)
-        (list.isDraining, list.hasMore, list.addresses) = (
-            status.isDraining, names.count > Self.pageCount, status.addresses.map { MemberAddress($0).client }
-        )
-        (list.problem, list.backups) = (status.problem, shared.backupStatus)
-        (list.zone, list.placesGroups, list.isRetired) = (host.template.zone, host.placesGroups, status.isRetired)
-        (list.safeguards, list.certificates) = (
-            shared.safeguards(generation: host.generation.id), shared.certificateStatus
-        )
+        var list = GroupList(of: host, replicas, after: after)
+        list.backups = shared.backupStatus
+        list.safeguards = shared.safeguards(generation: host.generation.id)
+        list.certificates = shared.certificateStatus
         // A disk that hangs must not hold up the answer that says so.
-        if !list.hasMore, after != ListGroupsRequest.afterAll, status.problem == nil {
+        if !list.hasMore, after != ListGroupsRequest.afterAll, list.problem == nil {
             list.setAside = ((try? host.listAside()) ?? []).prefix(1000).map { "\($0.path): \($0.reason)" }
         }
-        for name in names.prefix(Self.pageCount) {
-            var replica = GroupList.Replica(of: name)
-            replica.problem = failures[name]?.message
-            replica.generation = groups[name]?.node.clusterGenerationID ?? 0
-            groups[name]?.node.withStatus { node in
-                (replica.role, replica.term, replica.applied) = (
-                    node.role.rawValue, node.currentTerm.rawValue, node.lastApplied.rawValue
-                )
-                replica.leader = node.role == .leader ? node.id : node.leader?.id
-                (replica.voters, replica.isResting) = (node.configuration?.voters ?? [], node.isResting)
-                replica.learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
-                replica.durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
-                replica.problem = Self.problem(of: node)
-                if node.role == .stopped, node.stopReason == nil {
-                    (replica.role, replica.problem) = (
-                        "starting", "the replica on host \(node.id) is starting or ending"
-                    )
-                }
-            }
-            replica.problem = replica.problem ?? replicas[name]?.problem ?? status.misplaced[name]
-            (replica.movingFrom, replica.isLacking) = (status.moves[name], status.lackingGroups.contains(name))
-            if status.stalledGroups.contains(name) {
-                replica.problem = "the state machine on host \(host.id) applies nothing"
-            }
-            replica.problem = groups[name]?.node.traps?.problems.first ?? replica.problem
-            replica.problem = replica.problem?.cut(toBytes: 300)
-            list.replicas.append(replica)
-        }
         return list
-    }
-
-    private static func problem(of node: NodeStatus) -> String? {
-        if let error = node.stopReason ?? node.logShortage { return "host \(node.id): \(error.message)" }
-        if let peer = node.peers.first(where: { !$0.isReachable }) {
-            return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
-        }
-        if let id = node.differingMembers.first { return "the state on host \(id) differs" }
-        if let problem = node.snapshotProblem { return "host \(node.id) makes no snapshots: \(problem)" }
-        return node.peers.lazy.compactMap { peer in
-            (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
-        }.first
     }
 }

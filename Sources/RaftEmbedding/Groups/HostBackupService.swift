@@ -1,13 +1,12 @@
 internal import RaftStorage
 
 /// Both ends of the service `Backups`. Every host answers it, also one that makes no backups itself.
-final class HostBackupService<Machine: StateMachine>: BackupOrigin {
-    typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
+package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
+    typealias Reply = HostCalls.Reply
     private static var pageCount: Int { 4000 }
 
     let host: GroupHost<Machine>
-    private let wire: HostWire
-    private let connections = Locked<[NodeID: RPCConnection]>([:])
+    private let calls: any HostCalls
     private let turns = Locked((rules: BackupTurnRules(), term: Term(1), askedAt: Instant.zero))
     /// The snapshot that each host is reading.
     private let readings = Locked<[NodeID: SnapshotReads]>([:])
@@ -17,26 +16,30 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         let caller: NodeID
         let group: String
     }
-    private let messageStore: @Sendable (_ group: String) -> (any BatchReceiver)?
+    private let receivers: @Sendable (_ group: String) -> (any BatchReceiver)?
 
-    init(
-        _ host: GroupHost<Machine>, _ wire: HostWire, messageStore: @escaping @Sendable (String) -> (any BatchReceiver)?
+    package init(
+        _ host: GroupHost<Machine>, _ calls: any HostCalls,
+        receivers: @escaping @Sendable (String) -> (any BatchReceiver)?
     ) {
-        (self.host, self.wire) = (host, wire)
-        self.messageStore = messageStore
+        self.host = host
+        self.calls = calls
+        self.receivers = receivers
     }
 
-    var generation: UInt64? { host.generation.id }
+    package var generation: UInt64? { host.generation.id }
 
-    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool { host.generation.backupIndexes.contains(index) }
+    package func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool {
+        host.generation.backupIndexes.contains(index)
+    }
 
-    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
-        done { try GroupCollector(self, $0) }
+    package func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+        done { try GroupCollector(self, $0, id: .random(in: .min ... .max)) }
     }
 
     // MARK: Asking
 
-    func requestTurn(
+    package func requestTurn(
         _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
     ) {
         host.loop.post(
@@ -58,43 +61,20 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         var request = request
         request.generation = host.generation.id
         guard other != host.id else { return serve(method, request, for: other, reply) }
-        let send = { @Sendable [bytes = request.encoded(), connections] (connection: RPCConnection) in
-            connection.callMember(method, bytes, timeout: timeout) { result in
-                // Its address may lead to another process next time.
-                if result.failure?.code == .failedPrecondition { connections.withLock { $0[other] = nil } }
-                reply(result)
-            }
-        }
-        if let connection = connections.withLock({ $0[other] }), connection.isOpen { return send(connection) }
-        host.findAddress(of: other) { [self] address in
-            guard let address else { return reply(.failure(RPCStatus(.unavailable, "its address is not known"))) }
-            wire.connect(to: other, at: address, timeout: .seconds(10)) { [connections] result in
-                switch result {
-                case .failure(let status): reply(.failure(status))
-                case .success(let new):
-                    // Dropping one that was opened meanwhile would end its calls.
-                    let used = connections.withLock { all in
-                        if all[other]?.isOpen != true { all[other] = new }
-                        return all[other] ?? new
-                    }
-                    send(used)
-                }
-            }
-        }
+        calls.call(other, method, request.encoded(), within: timeout, reply)
     }
 
     // MARK: Answering
 
-    /// Call it before the wire starts.
-    func offer() {
-        let methods = [
+    /// What ``serve(_:)`` answers.
+    package var methods: [Method] {
+        [
             HostMethods.requestTurn, HostMethods.listGroups, HostMethods.buildSnapshot, HostMethods.readSnapshot,
             HostMethods.readMarks, HostMethods.pauseMessages, HostMethods.keepSnapshot, HostMethods.openSnapshot,
         ]
-        for method in methods { wire.serve(method, serve) }
     }
 
-    @Sendable private func serve(_ call: ServerCall) {
+    @Sendable package func serve(_ call: ServerCall) {
         call.answering { () throws(RPCStatus) in
             serve(call.method, try BackupStep(decoding: call.request), for: call.principal.node ?? 0) { result in
                 do throws(RPCStatus) { call.respond(try result.get()) } catch { call.fail(error) }
@@ -150,7 +130,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     private func build(_ name: String, for caller: NodeID, _ reply: @escaping Reply) {
         guard let group = host.group(name) else { return reply(.failure(RPCStatus(.notFound, "it has no replica"))) }
-        let hasActors = messageStore(name) != nil
+        let hasActors = receivers(name) != nil
         @Sendable func begin(_ built: Result<SnapshotManifest, RaftError>) {
             do {
                 let id = try built.get().id
@@ -176,7 +156,7 @@ final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     }
 
     private func receiver(of name: String) throws(RPCStatus) -> any BatchReceiver {
-        guard let receiver = messageStore(name) else { throw RPCStatus(.notFound, "it has no replica") }
+        guard let receiver = receivers(name) else { throw RPCStatus(.notFound, "it has no replica") }
         return receiver
     }
 

@@ -1,29 +1,33 @@
 /// Makes the nodes of a host's replicas, and finds them by the names of their groups. Safe to use on any thread.
-final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
+package final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
     /// Hears of each node once it can be found.
     let onNew = LockedFunction<(name: String, node: Node)>()
     private let nodes = Locked<[String: (node: Node, clientLoop: any Loop)]>([:])
-    private let replays: HostReplayChecks
-    private let clients: WorkerPool
+    private let makeClientLoop: @Sendable () -> any Loop
+    private let make: @Sendable (ReplicaPlan<Node.Replicated>) throws(RaftError) -> Node
 
-    init(_ replays: HostReplayChecks, clients: WorkerPool) { (self.replays, self.clients) = (replays, clients) }
+    package init(
+        makeClientLoop: @escaping @Sendable () -> any Loop,
+        makeNode: @escaping @Sendable (ReplicaPlan<Node.Replicated>) throws(RaftError) -> Node
+    ) {
+        self.makeClientLoop = makeClientLoop
+        make = makeNode
+    }
 
-    subscript(name: String) -> Node? { serving(name)?.node }
+    package subscript(name: String) -> Node? { serving(name)?.node }
     var all: [String: Node] { nodes.withLock { $0.mapValues(\.node) } }
 
     /// Each replica has its own loop for its clients' calls, so that a program's code that hangs there stops no other group.
     func serving(_ name: String) -> (node: Node, clientLoop: any Loop)? { nodes.withLock { $0[name] } }
 
-    func makeNode(_ plan: ReplicaPlan<Node.Replicated>) throws(RaftError) -> RaftNode<Node.Replicated> {
-        var configuration = plan.configuration
-        configuration.environment.replayCheck = replays.check(of: plan.incarnation)
-        let node = try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
-        nodes.withLock { $0[plan.name] = (node, clients.makeLoop()) }
+    package func makeNode(_ plan: ReplicaPlan<Node.Replicated>) throws(RaftError) -> RaftNode<Node.Replicated> {
+        let node = try make(plan)
+        nodes.withLock { $0[plan.name] = (node, makeClientLoop()) }
         onNew((plan.name, node))
         return node.raft
     }
 
-    func forget(_ name: String) { _ = nodes.withLock { $0.removeValue(forKey: name) } }
+    package func forget(_ name: String) { _ = nodes.withLock { $0.removeValue(forKey: name) } }
 
     /// Adds up the counts of all replicas. Of times, it takes the largest.
     var gauges: [String: Double] {

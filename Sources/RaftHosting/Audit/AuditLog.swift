@@ -1,4 +1,4 @@
-internal import Logging
+package import Logging
 package import Raft
 package import RaftTransport
 
@@ -40,7 +40,7 @@ package final class AuditLog: Sendable {
     private let recentActions = Locked<[String]>([])
 
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the file cannot be written.
-    init(_ path: String?, node: NodeID, logger: Logger, timers: any Loop) throws(RaftError) {
+    package init(_ path: String?, node: NodeID, logger: Logger, timers: any Loop) throws(RaftError) {
         (self.node, self.logger, self.timers) = (node, logger, timers)
         output = try path.map { path throws(RaftError) in
             (try LineFile(path, of: Self.contents, logger: logger), ThreadLoop(name: "raft-audit"))

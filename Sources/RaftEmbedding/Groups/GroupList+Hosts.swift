@@ -1,0 +1,65 @@
+extension GroupList {
+    private static let pageCount = 4000
+
+    /// What a host says about itself, and about the replicas whose names follow `after`.
+    package init<Node>(of host: GroupHost<Node.Replicated>, _ nodes: LocalReplicas<Node>, after: String) {
+        let groups = host.allGroups
+        let failures = host.failures
+        let status = host.status
+        let names = Set(groups.keys).union(failures.keys).filter { $0 > after }.sorted()
+        self.init(host: host.id)
+        hasMore = names.count > Self.pageCount
+        addresses = status.addresses.map { MemberAddress($0).client }
+        problem = status.problem
+        zone = host.template.zone
+        placesGroups = host.placesGroups
+        isDraining = status.isDraining
+        isRetired = status.isRetired
+        for name in names.prefix(Self.pageCount) {
+            let node = groups[name]?.node
+            var replica = Replica(of: name)
+            replica.generation = node?.clusterGenerationID ?? 0
+            replica.movingFrom = status.moves[name]
+            replica.isLacking = status.lackingGroups.contains(name)
+            replica.problem = failures[name]?.message
+            node?.withStatus { replica.add($0) }
+            replica.problem = replica.problem ?? nodes[name]?.problem ?? status.misplaced[name]
+            if status.stalledGroups.contains(name) {
+                replica.problem = "the state machine on host \(host.id) applies nothing"
+            }
+            replica.problem = node?.traps?.problems.first ?? replica.problem
+            replica.problem = replica.problem?.cut(toBytes: 300)
+            replicas.append(replica)
+        }
+    }
+}
+
+extension GroupList.Replica {
+    fileprivate mutating func add(_ node: NodeStatus) {
+        role = node.role.rawValue
+        term = node.currentTerm.rawValue
+        applied = node.lastApplied.rawValue
+        leader = node.role == .leader ? node.id : node.leader?.id
+        isResting = node.isResting
+        voters = node.configuration?.voters ?? []
+        learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
+        durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
+        problem = Self.problem(of: node)
+        if node.role == .stopped, node.stopReason == nil {
+            role = "starting"
+            problem = "the replica on host \(node.id) is starting or ending"
+        }
+    }
+
+    private static func problem(of node: NodeStatus) -> String? {
+        if let error = node.stopReason ?? node.logShortage { return "host \(node.id): \(error.message)" }
+        if let peer = node.peers.first(where: { !$0.isReachable }) {
+            return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
+        }
+        if let id = node.differingMembers.first { return "the state on host \(id) differs" }
+        if let problem = node.snapshotProblem { return "host \(node.id) makes no snapshots: \(problem)" }
+        return node.peers.lazy.compactMap { peer in
+            (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
+        }.first
+    }
+}
