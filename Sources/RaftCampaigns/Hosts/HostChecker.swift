@@ -1,8 +1,8 @@
-internal import Raft
+package import Raft
 internal import RaftGroups
 
 /// Checks simulated hosts from outside: what they apply, what they acknowledge, who leads and who rests.
-final class HostChecker {
+package final class HostChecker {
     private struct Truth {
         /// The command and the state's hash at each count.
         var applied: [(command: UInt64, hash: UInt64)] = []
@@ -15,13 +15,15 @@ final class HostChecker {
         let host: NodeID
     }
 
-    private(set) var violation: Violation?
-    private(set) var highestTerm = Term(0)
+    package private(set) var violation: Violation?
+    package private(set) var highestTerm = Term(0)
     private var groups: [String: Truth] = [:]
     /// The disk on which each replica has run.
     private var disks: [Incarnation: Int] = [:]
     /// Since when a replica has rested without a leader that it can hear.
     private var orphans: [Place: Instant] = [:]
+
+    package init() {}
 
     func fail(_ invariant: String, _ text: String) {
         violation = violation ?? Violation(invariant: invariant, text: text)
@@ -54,9 +56,9 @@ final class HostChecker {
     }
 
     /// Looks at all replicas.
-    func look(at world: HostSimulation) {
+    package func look<Machine, World>(at hosts: [SimulatedMachine<Machine, World>], in world: World) {
         var found: [Place: Instant] = [:]
-        for host in world.hosts {
+        for host in hosts {
             for (name, group) in host.groups {
                 if disks.updateValue(host.diskNumber, forKey: group.incarnation) ?? host.diskNumber != host.diskNumber {
                     fail("H3", "host \(host.id) has lost its disk, and runs its earlier replica of group \(name) again")
@@ -76,7 +78,9 @@ final class HostChecker {
                 {
                     fail("H2", "group \(name) has the leaders \(other) and \(host.id) in term \(term)")
                 }
-                guard isResting, role != .leader, host.isAwake, !world.isHeard(leader, of: name, by: host.id) else {
+                guard isResting, role != .leader, host.isAwake,
+                    !hosts.contains(where: { $0.id == leader && $0.isHeard(leading: name, by: host.id) })
+                else {
                     continue
                 }
                 let place = Place(group: name, host: host.id)

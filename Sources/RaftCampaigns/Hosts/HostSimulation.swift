@@ -1,18 +1,18 @@
-internal import Raft
+package import Raft
 internal import RaftGroups
 
 /// Runs four or five hosts with groups that are created, moved and deleted, under faults. The same seed gives the same run.
-package final class HostSimulation: @unchecked Sendable {
+package final class HostSimulation: HostSurroundings, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    let seed: UInt64
-    let scheduler: Scheduler
-    let wires: HostWires
+    package let seed: UInt64
+    package let scheduler: Scheduler
+    package let wires: HostWires
     let checker = HostChecker()
     /// Nil in tests that drive the hosts by hand. Those skip the real number of indexes in a recovery.
     var safety: GroupSafety?
-    let say: @Sendable (String) -> Void
-    var random: RandomSource
-    var template = Configuration(onHost: 1, cluster: "simulation")
+    package let say: @Sendable (String) -> Void
+    package var random: RandomSource
+    package var template = Configuration(onHost: 1, cluster: "simulation")
     var settings = HostConfiguration()
     /// The hosts that are not in one of two zones by turns.
     var zones: [NodeID: UInt64] = [:]
@@ -48,20 +48,10 @@ package final class HostSimulation: @unchecked Sendable {
         wires.onSend = { [unowned self] in safety?.sent($0, by: $1, to: $2) }
     }
 
-    func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
-    func time(upTo milliseconds: UInt64) -> Int64 { Int64(random.next() % (milliseconds * 1_000_000)) }
-    func fail(_ invariant: String, _ text: String) { checker.fail(invariant, text) }
+    package func fail(_ invariant: String, _ text: String) { checker.fail(invariant, text) }
     func zone(of host: NodeID) -> String { "zone-\(zones[host] ?? host.rawValue % 2)" }
     func host(_ id: NodeID) -> SimulatedHost { hosts[Int(id.rawValue) - 1] }
     var addresses: [NodeID: String] { Dictionary(uniqueKeysWithValues: hosts.map { ($0.id, "simulated:\($0.id)") }) }
-
-    /// Whether a host leads a group, and can be reached from another one.
-    func isHeard(_ leader: NodeID?, of group: String, by follower: NodeID) -> Bool {
-        guard let leader, wires.canReach(leader, follower), host(leader).lifetime?.isPaused == false else {
-            return false
-        }
-        return host(leader).host?.group(group)?.node.withStatus { $0.role == .leader } == true
-    }
 
     /// - Throws: a ``Violation``.
     package func run() throws -> SimulationReport {
@@ -105,21 +95,13 @@ package final class HostSimulation: @unchecked Sendable {
     }
 
     func watch() {
-        checker.look(at: self)
+        checker.look(at: hosts, in: self)
         wires.checkSilence()
         scheduler.schedule(after: 100_000_000, watch)
     }
 
     /// A line for each replica.
-    package var replicaLines: [String] {
-        hosts.flatMap { host in
-            host.groups.map { name, group in
-                group.node.withStatus {
-                    "\(name) on host \(host.id): \($0.role)\($0.isResting ? ", rests" : ""), term \($0.currentTerm), log \($0.last), applied \($0.lastApplied), \($0.configuration.map { "\($0)" } ?? "no members")"
-                }
-            }
-        }.sorted()
-    }
+    package var replicaLines: [String] { hosts.flatMap(\.replicaLines).sorted() }
 
     // MARK: Callers
 

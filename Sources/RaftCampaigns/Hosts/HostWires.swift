@@ -1,9 +1,9 @@
-internal import Raft
+package import Raft
 internal import RaftGroups
 
 /// The connections between simulated hosts. Like TCP, they hold back what a partition keeps from arriving, and end after six
 /// seconds of silence.
-final class HostWires: @unchecked Sendable {
+package final class HostWires: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
 
     /// One process.
@@ -99,23 +99,35 @@ final class HostWires: @unchecked Sendable {
     var minimumDelay: Int64 = 20_000
     fileprivate var stations: [NodeID: Station] = [:]
     /// The pairs of hosts that cannot reach each other, and the hosts without power.
-    var cuts: Set<Set<NodeID>> = []
+    package var cuts: Set<Set<NodeID>> = []
     var dark: Set<NodeID> = []
     /// The hosts that can be called, but open no new connection.
     var mute: Set<NodeID> = []
+    /// For each host, those that a firewall keeps it from calling. They can still call it.
+    package var blocked: [NodeID: Set<NodeID>] = [:]
     /// Sees each request and reply of a replica.
     var onSend: (HostMessage, _ sender: Hello, _ to: NodeID) -> Void = { _, _, _ in }
 
-    init(_ scheduler: Scheduler, seed: UInt64) {
+    package init(_ scheduler: Scheduler, seed: UInt64) {
         self.scheduler = scheduler
         random = RandomSource(seed: seed)
         maximumDelay = [200_000, 2_000_000, 40_000_000][Int(random.next() % 3)]
     }
 
-    fileprivate func delay() -> Int64 { minimumDelay + Int64(random.next() % maximumDelay) }
+    package func delay() -> Int64 { minimumDelay + Int64(random.next() % maximumDelay) }
 
-    func canReach(_ a: NodeID, _ b: NodeID) -> Bool {
+    package func canReach(_ a: NodeID, _ b: NodeID) -> Bool {
         !cuts.contains([a, b]) && !dark.contains(a) && !dark.contains(b)
+    }
+
+    package func canCall(from caller: NodeID, to host: NodeID) -> Bool {
+        canReach(caller, host) && !mute.contains(caller) && blocked[caller]?.contains(host) != true
+    }
+
+    /// Breaks a link in one direction, and ends the connections that use it.
+    package func block(from caller: NodeID, to host: NodeID) {
+        blocked[caller, default: []].insert(host)
+        for end in stations[caller]?.ends ?? [] where end.peer == host { end.hear("reset", isBroken: true) }
     }
 
     private func dial(_ host: NodeID, from station: Station, _ listener: any HostListener) {
@@ -125,7 +137,7 @@ final class HostWires: @unchecked Sendable {
                 station.loop.post(Block { listener.ended(reason, isBroken: false) })
             }
         }
-        guard canReach(me, host), !mute.contains(me), stations[host]?.lifetime.isPaused != true else {
+        guard canCall(from: me, to: host), stations[host]?.lifetime.isPaused != true else {
             return fail("no answer", after: 1_000_000_000)
         }
         guard let target = stations[host] else { return fail("refused", after: delay()) }
@@ -167,7 +179,7 @@ final class HostWires: @unchecked Sendable {
     }
 
     /// Ends the connections that have been silent for too long. Call it a few times a second.
-    func checkSilence() {
+    package func checkSilence() {
         for (id, station) in stations.sorted(by: { $0.key < $1.key }) where !station.lifetime.isPaused {
             for end in station.ends {
                 guard let other = end.other?.station.lifetime, !canReach(id, other.node) || other.isPaused else {
