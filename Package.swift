@@ -177,7 +177,8 @@ package.targets += [
     program("RaftCommand", ["RaftAdminTool", "RaftServer", "RaftEtcdClient", "RaftHistory"]),
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
-    program("RaftSimulateCommand", ["RaftCampaigns", "RaftKeyValueSimulation", "ArgumentParser"]),
+    library("RaftServiceSimulation", ["RaftCampaigns", "RaftEmbedding", "RaftAdminTool"]),  // Actors, as deployed.
+    program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
 ]
 
 // MARK: Examples
@@ -235,6 +236,7 @@ package.targets += [
     tests(of: "RaftCommand", exclude: ["kubernetes-schema.json"]),
     tests(of: "RaftCampaigns"),
     tests(of: "RaftKeyValueSimulation"),
+    tests(of: "RaftServiceSimulation"),
     tests(of: "RaftSimulateCommand"),
 ]
 
@@ -273,7 +275,7 @@ if buildsCompatibility {
         released("ActorRelay", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
         // Runs optimized.
-        program("LongRuns", ["RaftCampaigns", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),
+        program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),
         // The service and the load of .ci/campaigns/actors.
         .executableTarget(
             name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Tools/ActorCampaign", packageAccess: false

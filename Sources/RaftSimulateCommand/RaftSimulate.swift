@@ -1,6 +1,7 @@
 internal import ArgumentParser
 import Foundation
-public import RaftSimulation
+public import RaftCampaigns
+internal import RaftSimulation
 
 /// The command `raft-simulate`. It runs many seeds of the simulation, or shows one run in detail.
 @main

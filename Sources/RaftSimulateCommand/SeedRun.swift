@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import RaftCampaigns
 import RaftKeyValueSimulation
+import RaftServiceSimulation
 import RaftSimulation
 
 /// A seed and the settings that together determine a run.
@@ -60,9 +61,7 @@ struct SeedRun: Hashable, Sendable {
         switch profile {
         case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
-        case .traps: try TrapSimulation(seed: seed, onLine: onLine).run()
-        case .messages: try MailSimulation(seed: seed, onLine: onLine).run()
-        default: try PlacementSimulation(seed: seed, onLine: onLine).run()
+        default: try ServiceSimulation(seed: seed, focus: profile, onLine: onLine).run()
         }
     }
 

@@ -11,11 +11,11 @@ package enum HealthObservation: Sendable {
 }
 
 /// The answers to the two questions about a process. Each is the reason for a no, and nil for a yes.
-struct Readiness: Equatable, Sendable {
+package struct Readiness: Equatable, Sendable {
     /// Can it serve clients? For load balancers.
     var serving: String?
     /// Does it also hold all its data, and vote? For whoever stops the next member.
-    var ready: String?
+    package var ready: String?
 }
 
 extension Readiness {
@@ -27,10 +27,12 @@ extension Readiness {
 /// A node stops serving only while it knows a leader: then a majority works without it. While there is no leader, every
 /// node that has served since its start goes on, because no other one could do more. That does not hold for a node that was
 /// removed: it hears no leader while the others work.
-struct ReadinessRules {
+package struct ReadinessRules {
     private var hasServed = false
 
-    mutating func judge(_ observation: HealthObservation) -> Readiness {
+    package init() {}
+
+    package mutating func judge(_ observation: HealthObservation) -> Readiness {
         switch observation {
         case .unavailable(let reason): return Readiness(unavailable: reason)
         case .node(let failure, let status):

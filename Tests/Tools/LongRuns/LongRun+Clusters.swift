@@ -1,5 +1,6 @@
 import Raft
 import RaftCampaigns
+import RaftServiceSimulation
 import RaftSimulation
 
 extension LongRun {
@@ -21,22 +22,16 @@ extension LongRun {
             },
             LongRun("Replaying the faults of a run repeats them at the same times and in the same order", replay),
             LongRun("Hosts keep their invariants under every fault, and a seed repeats its run", hosts),
-            LongRun("The planner brings the groups of actors from a random state into order") {
-                try require(PlacementSimulation(seed: 1).run().acknowledged > 0, "nothing was acknowledged")
-            },
             LongRun("The simulator finds no violation with timers and effects") {
                 try forSeeds(0..<2) {
                     _ = try Simulation(seed: $0, profile: SimulationProfile(ofApplicationRun: $0)).run(events: 4000)
                 }
             },
-            LongRun("A bank keeps its money through faults, upgrades, traps and restores") {
-                try forSeeds(0..<3) {
-                    try require(MailSimulation(seed: $0).run().acknowledged > 0, "nothing was acknowledged")
-                }
-            },
-            LongRun("An entry is passed over only if no member has applied it") {
-                try forSeeds(0..<6) {
-                    try require(TrapSimulation(seed: $0).run().acknowledged > 0, "nothing was acknowledged")
+            LongRun("A service of actors keeps its invariants, and a seed repeats its run") {
+                try forSeeds(0..<3) { seed in
+                    let report = try ServiceSimulation(seed: seed).run()
+                    try require(report.acknowledged > 0 && report.faults > 0, "nothing happened")
+                    try require(ServiceSimulation(seed: seed).run() == report, "two runs differ")
                 }
             },
         ] + SimulationProfile.Name.allCases.filter { $0 != .keyvalue }.map(profile)

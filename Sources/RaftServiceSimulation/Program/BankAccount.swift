@@ -1,27 +1,9 @@
-internal import Raft
-internal import RaftApplication
-
-/// The service of a ``MailSimulation``.
-enum SimulatedBank: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [BankAccount.self]
-    static let groupCount = 3
-    /// Above all that a run reaches. Each member has its own.
-    static let version: UInt32 = 100
-    static func allows(_ call: ActorCall) -> Bool { true }
-
-    /// The ids of two accounts for each group.
-    static let accounts: [[String]] = (0..<groupCount).map { index in
-        Array((0...).lazy.map { "a\($0)" }.filter { group(of: $0) == index }.prefix(2))
-    }
-
-    static func group(of account: String) -> Int { groupIndex(of: BankAccount.kind, account) }
-
-    /// Ends the process that is applying a ``BankAccount/Order/Kind/trapping`` credit.
-    @TaskLocal static var crashes: LockedFunction<Void>?
-}
-
 /// An account that writes down the number of each transfer that it sends or hears of. It begins at 0, and can be overdrawn.
 struct BankAccount: ReplicatedActor, Equatable {
+    typealias Timer = Order
+    /// The number of a credited transfer.
+    typealias Effect = Int
+
     static let kind = "account"
     static let messages: [any ActorMessage<Self>.Type] = [Pay.self, Credit.self, Thanks.self]
 
@@ -33,6 +15,19 @@ struct BankAccount: ReplicatedActor, Equatable {
     /// Those that it has applied before its group had their version.
     var premature: [Int] = []
 
+    private mutating func send(_ order: Order, in context: inout Context) {
+        balance -= order.amount
+        sent.append(order.number)
+        let credit = Credit(order: order, requiredVersion: context.version)
+        switch order.kind {
+        case .plain, .delayed, .announced: context.send(credit, to: order.receiver)
+        case .answered: context.send(credit, to: order.receiver, reply: Thanks.self)
+        case .unlisted: context.send(Cheque(order: order), to: order.receiver)
+        }
+    }
+
+    mutating func fire(_ order: Order, in context: inout Context) { send(order, in: &context) }
+
     mutating func undelivered(_ message: UndeliveredMessage, in context: inout Context) {
         guard let order = message.message(as: Credit.self)?.order ?? message.message(as: Cheque.self)?.order
         else { return }
@@ -40,8 +35,18 @@ struct BankAccount: ReplicatedActor, Equatable {
         returned.append(order.number)
     }
 
-    struct Order: Codable {
-        enum Kind: Int, Codable { case plain, answered, unlisted, trapping }
+    struct Order: Codable, Hashable {
+        enum Kind: Int, Codable {
+            case plain
+            /// The sender gets a reply.
+            case answered
+            /// Its message is not listed, and so comes back.
+            case unlisted
+            /// A timer sends it.
+            case delayed
+            /// The receiver requests an effect.
+            case announced
+        }
 
         let number: Int
         let kind: Kind
@@ -53,15 +58,21 @@ struct BankAccount: ReplicatedActor, Equatable {
         static let name = "pay"
         let orders: [Order]
 
+        init(orders: [Order]) { self.orders = orders }
+
+        init(from decoder: any Decoder) throws {
+            try SimulatedBank.world?.program.decode()
+            orders = try decoder.container(keyedBy: CodingKeys.self).decode([Order].self, forKey: .orders)
+        }
+
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) {
-            for order in orders {
-                account.balance -= order.amount
-                account.sent.append(order.number)
-                let credit = Credit(order: order, requiredVersion: context.version)
-                switch order.kind {
-                case .plain, .trapping: context.send(credit, to: order.receiver)
-                case .answered: context.send(credit, to: order.receiver, reply: Thanks.self)
-                case .unlisted: context.send(Cheque(order: order), to: order.receiver)
+            let program = SimulatedBank.world?.program
+            for order in program?.arrange(orders) ?? orders {
+                program?.reach(.payment, of: order.number)
+                if order.kind == .delayed {
+                    context.setTimer(order, after: .milliseconds(order.amount))
+                } else {
+                    account.send(order, in: &context)
                 }
             }
         }
@@ -74,7 +85,8 @@ struct BankAccount: ReplicatedActor, Equatable {
 
         /// Returns the version that its reply needs.
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) -> UInt32 {
-            if order.kind == .trapping { SimulatedBank.crashes?(()) }
+            SimulatedBank.world?.program.reach(.credit, of: order.number)
+            if order.kind == .announced { context.request(order.number) }
             account.balance += order.amount
             account.credited.append(order.number)
             if context.version < requiredVersion { account.premature.append(order.number) }
@@ -87,7 +99,10 @@ struct BankAccount: ReplicatedActor, Equatable {
         let number: Int
         let requiredVersion: UInt32
 
-        init(_ request: Credit, reply: UInt32) { (number, requiredVersion) = (request.order.number, reply) }
+        init(_ request: Credit, reply: UInt32) {
+            number = request.order.number
+            requiredVersion = reply
+        }
 
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) {
             account.answered.append(number)

@@ -1,6 +1,6 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
 /// `batches`, which has those of `swarm`, `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``,
-/// `placement` for a ``PlacementSimulation``, `traps` for a ``TrapSimulation``, or `messages` for a ``MailSimulation``.
+/// or the focus of a `ServiceSimulation`.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -16,12 +16,16 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let placement = RunKind(.calm, "placement")
     package static let traps = RunKind(.calm, "traps")
     package static let messages = RunKind(.calm, "messages")
+    package static let service = RunKind(.calm, "service")
+    package static let links = RunKind(.calm, "links")
+    package static let mistakes = RunKind(.calm, "mistakes")
+    private static let campaigns = [hosts, repairs, service, placement, traps, messages, links, mistakes]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }
-        + [application, batches, hosts, repairs, placement, traps, messages]
+        + [application, batches] + campaigns
 
     /// Whether a run depends on its seed alone.
-    package var isCampaign: Bool { [.hosts, .repairs, .placement, .traps, .messages].contains(self) }
+    package var isCampaign: Bool { Self.campaigns.contains(self) }
 
     package init(_ name: SimulationProfile.Name, _ rawValue: String? = nil) {
         self.name = name

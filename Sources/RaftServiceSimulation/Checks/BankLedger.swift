@@ -1,4 +1,4 @@
-/// What the clients of a ``MailSimulation`` have ordered. It judges the accounts by what they have written down, and knows
+/// What the clients of a ``ServiceSimulation`` have ordered. It judges the accounts by what they have written down, and knows
 /// nothing of routes, positions or acknowledgements.
 struct BankLedger {
     struct Transfer {
@@ -7,6 +7,11 @@ struct BankLedger {
         var isAcknowledged = false
         /// Whether a recovery of one of its two groups may have harmed it.
         var isExposed = false
+        /// Whether a trap or a hold may have sent it back.
+        var mayReturn = false
+        /// Whether the outside world has heard of it, and the id of that effect in the current generation.
+        var isAnnounced = false
+        var effect: EffectID?
 
         var groups: Set<Int> { [SimulatedBank.group(of: sender), SimulatedBank.group(of: order.receiver)] }
     }
@@ -15,24 +20,40 @@ struct BankLedger {
     private(set) var transfers: [Transfer] = []
     private(set) var hasRecovered = false
     private var hasRestored = false
-    /// The accounts whose credits may be held after a trap.
-    private var trapped: Set<String> = []
+    /// The accounts whose credits may be held at the moment.
+    private var heldAccounts: Set<String> = []
 
     mutating func order(_ kind: BankAccount.Order.Kind, from sender: String, to receiver: String, amount: Int)
         -> BankAccount.Order
     {
         let order = BankAccount.Order(number: transfers.count, kind: kind, receiver: receiver, amount: amount)
-        transfers.append(Transfer(sender: sender, order: order))
-        if kind == .trapping { trapped.insert(receiver) }
+        transfers.append(Transfer(sender: sender, order: order, mayReturn: heldAccounts.contains(receiver)))
         return order
     }
 
     mutating func acknowledge(_ number: Int) { transfers[number].isAcknowledged = true }
 
+    /// Allows the transfers to an account to come back, until ``endHolds()``.
+    mutating func expectHold(of account: String) {
+        heldAccounts.insert(account)
+        for at in transfers.indices where transfers[at].order.receiver == account { transfers[at].mayReturn = true }
+    }
+
+    mutating func expectTrap(at number: Int) { transfers[number].mayReturn = true }
+    mutating func endHolds() { heldAccounts = [] }
+
+    /// Notes an attempt of an effect. Returns false if an earlier one had another id, so that it would count twice.
+    mutating func announce(_ number: Int, as id: EffectID) -> Bool {
+        let earlier = exchange(&transfers[number].effect, with: id)
+        transfers[number].isAnnounced = true
+        return earlier == nil || earlier == id || transfers[number].isExposed
+    }
+
     /// - Parameter earlier: the ledger when the backup began. What was acknowledged later may be missing.
     mutating func restore(_ earlier: BankLedger) {
         hasRestored = true
         for at in transfers.indices {
+            transfers[at].effect = nil
             transfers[at].isAcknowledged = at < earlier.transfers.count && earlier.transfers[at].isAcknowledged
         }
     }
@@ -60,12 +81,23 @@ struct BankLedger {
             if let number = own.premature.first {
                 throw Violation(invariant: "M5", text: "\(id) has applied a message of transfer \(number) too early")
             }
-            guard Set(own.credited).count == own.credited.count,
+            guard Set(own.sent).count == own.sent.count else {
+                throw Violation(invariant: "M6", text: "\(id) has applied a client's message, or fired a timer, twice")
+            }
+            if let number = own.credited.first(where: {
+                transfers[$0].order.kind == .announced && !transfers[$0].isAnnounced
+            }) {
+                throw Violation(invariant: "M6", text: "the effect of transfer \(number) has never run")
+            }
+            // A timer fires again if a recovery has lost the entry in which it fired. That must be reported as a gap.
+            let once = own.credited.filter { !(transfers[$0].isExposed && transfers[$0].order.kind == .delayed) }
+            guard Set(once).count == once.count,
                 own.credited.allSatisfy({ transfers[$0].order.receiver == id })
             else { throw Violation(invariant: invariant, text: "\(id) has got a transfer twice, or another's") }
             for other in ids {
                 let pair = transfers.filter { $0.sender == id && $0.order.receiver == other }
-                let (safe, receiver) = (pair.filter { !$0.isExposed }, accounts[other] ?? BankAccount())
+                let safe = pair.filter { !$0.isExposed }
+                let receiver = accounts[other] ?? BankAccount()
                 let sent = Set(own.sent)
                 if let lost = safe.first(where: { $0.isAcknowledged && !sent.contains($0.order.number) }) {
                     throw Violation(invariant: invariant, text: "acknowledged transfer \(lost.order.number) is gone")
@@ -83,11 +115,10 @@ struct BankLedger {
     /// Each transfer that was sent must be credited or returned, once and in order.
     private func fault(in pair: [Transfer], _ sender: BankAccount, _ receiver: BankAccount) -> String? {
         let numbers = Set(pair.map(\.order.number))
-        let (sent, returned) = (sender.sent.filter(numbers.contains), sender.returned.filter(numbers.contains))
+        let sent = sender.sent.filter(numbers.contains)
+        let returned = sender.returned.filter(numbers.contains)
         func isBack(_ number: Int) -> Bool {
-            let order = transfers[number].order
-            return order.kind == .unlisted || order.kind == .trapping
-                || trapped.contains(order.receiver) && returned.contains(number)
+            transfers[number].order.kind == .unlisted || transfers[number].mayReturn && returned.contains(number)
         }
         let due = sent.filter { !isBack($0) }
         let lists = [

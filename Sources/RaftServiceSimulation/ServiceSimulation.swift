@@ -1,0 +1,78 @@
+/// Runs a bank of actors on three to six hosts, with the code that ships. The same seed gives the same run.
+///
+/// Clients' batches, keys, timers, effects, delivery between actors and the planner work all the time. A run is a series of
+/// random episodes on top of that, such as a trap, a restore or a rolling release. After each one, a ledger that knows only
+/// what the clients have ordered judges all accounts. docs/internals/invariants.md lists the checks.
+package struct ServiceSimulation {
+    private let world: ServiceWorld
+    private let focus: RunKind
+
+    /// - Parameter focus: limits the episodes, so that a search reaches their rare cases sooner.
+    package init(seed: UInt64, focus: RunKind = .service, onLine: (@Sendable (String) -> Void)? = nil) throws {
+        self.focus = focus
+        world = try ServiceWorld(
+            seed: seed, hostCounts: focus == .placement ? [4, 5] : [3, 3, 4, 5, 5, 6], onLine: onLine)
+    }
+
+    /// - Throws: a `Violation`.
+    package func run() throws -> SimulationReport { try run(drawEpisodes()) }
+
+    func run(_ episodes: [any Episode.Type]) throws -> SimulationReport {
+        defer { world.end() }
+        if focus == .mistakes { world.program.mistake = world.pick(Mistake.allCases) }
+        if let mistake = world.program.mistake { world.say("mistake: \(mistake)") }
+        try SimulatedBank.$world.withValue(world) {
+            try begin()
+            for episode in episodes {
+                try world.placement.awaitOrder()
+                world.say("episode: \(episode)")
+                world.load = .usual
+                world.mishaps = world.pick([0, 3, 10])
+                try episode.init(world: world).run()
+                try Audit(world: world).run()
+            }
+        }
+        let count = world.ledger.transfers.count(where: \.isAcknowledged)
+        return SimulationReport(
+            events: world.scheduler.eventCount, virtualTime: world.scheduler.now, acknowledged: count, reads: 0,
+            unknown: world.ledger.transfers.count - count, committed: count, faults: world.faultCount,
+            highestTerm: world.checker.highestTerm, marks: MarkSet(), trace: world.random.next())
+    }
+
+    private func drawEpisodes() -> [any Episode.Type] {
+        let ofMessages: [any Episode.Type] = [PassingFaults.self, RollingRelease.self, Restore.self, GroupOutage.self]
+        // A recovery is last, because its gaps stay reported, and would excuse later faults.
+        let last: [any Episode.Type] = world.chance(60) ? [Recovery.self] : []
+        switch focus {
+        case .placement: return [Disorder.self, LastingDefects.self]
+        case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
+        case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
+        case .messages: return [world.pick(ofMessages), Restore.self] + last
+        default:
+            let all =
+                ofMessages + [ProgramTrap.self, ProgramTrap.self, BrokenLinks.self, Disorder.self, LastingDefects.self]
+            return (0..<4).map { _ in world.pick(all) } + last
+        }
+    }
+
+    /// Begins the service on some of the hosts, and then adds the others.
+    private func begin() throws {
+        let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 6, 6]))
+        for host in first {
+            host.machine.strangers = Set(world.hosts.dropFirst(first.count).map(\.id))
+            host.start()
+        }
+        for group in world.groups { _ = try world.awaitLeader(of: group) }
+        world.load = .low
+        for host in world.hosts {
+            host.machine.strangers = []
+            host.start()
+        }
+    }
+}
+
+/// Something that happens to the service. It begins with all groups in order, and ends with all hosts sound.
+protocol Episode {
+    init(world: ServiceWorld)
+    func run() throws
+}

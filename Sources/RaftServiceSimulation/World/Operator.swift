@@ -1,0 +1,50 @@
+internal import RaftAdminTool
+
+/// Acts as a script does: it goes on the instant that `raft member may-stop` or `raft health` agrees. It knows only what
+/// the hosts report, and uses the rules of those commands.
+struct Operator {
+    let world: ServiceWorld
+
+    /// Nil if the host may stop.
+    func refusal(ofStopping host: ServiceHost) -> String? {
+        let answering = world.hosts.filter(\.machine.isAwake).compactMap(\.process)
+        return answering.map { GroupList(of: $0.host, $0.nodes, after: "") }.refusal(ofStopping: host.id)
+    }
+
+    /// Nil if the host is ready.
+    func unreadiness(of host: ServiceHost) -> String? {
+        guard host.machine.isAwake, let status = host.process?.host.status else {
+            return "host \(host.id) does not answer"
+        }
+        var rules = ReadinessRules()
+        let readiness = rules.judge(
+            .host(problem: status.problem, stalledGroups: status.stalledGroups, lack: status.lack))
+        return readiness.ready.map { "host \(host.id) is not ready: \($0)" }
+    }
+
+    /// Stops a host, in an orderly way or not. O1: every group that had it as a voter must commit without it.
+    func stop(_ host: ServiceHost) throws {
+        let groups = world.groups.filter { host.node(of: $0)?.status.configuration?.isVoter(host.id) == true }
+        world.noteFault("the operator stops host \(host.id)")
+        host.startsAt = nil
+        if world.chance(70) { host.machine.stop() } else { host.halt() }
+        try world.wait("H4") { host.process == nil ? nil : "host \(host.id) does not stop" }
+        for group in groups {
+            try world.wait("O1", within: .seconds(40)) {
+                try commits(group)
+                    ? nil : "host \(host.id) was allowed to stop, but group \(group) commits nothing without it"
+            }
+        }
+    }
+
+    private func commits(_ group: Int) throws -> Bool {
+        guard let leader = world.leader(of: group) else { return false }
+        let command = try BankGroup.Command(BankAccount.Pay(orders: []), to: SimulatedBank.spareAccount(in: group))
+        let isCommitted: Bool? = try world.result { done in
+            leader.propose(command, for: nil, options: ProposalOptions(timeout: .seconds(2))) {
+                done($0.failure == nil)
+            }
+        }
+        return isCommitted == true
+    }
+}
