@@ -48,26 +48,41 @@ package struct DeclaredMutant: Sendable, Hashable {
     private static let ofMessages: [DeclaredMutant] = [
         .init(
             "76.1", "repeated-letter-applied", "A message between actors is applied each time that it arrives",
-            from: "the rule for messages", in: "RaftApplication/Mail/Mail", profile: .messages),
+            from: "the rule for messages", in: "RaftApplication/Delivery/Inbox", profile: .messages),
         .init(
             "76.2", "early-letter-applied", "A message is applied although the one before it is missing",
-            from: "the rule for messages", in: "RaftApplication/Mail/Mail", profile: .messages),
+            from: "the rule for messages", in: "RaftApplication/Delivery/Inbox", profile: .messages),
         .init(
             "76.3", "letters-ordered-by-number", "Messages after a recovery are mistaken for repetitions",
-            from: "the rule for messages", in: "RaftApplication/Mail/MailEntry", profile: .messages),
+            from: "the rule for messages", in: "RaftApplication/Delivery/MessageRoute", profile: .messages),
         .init(
             "76.4", "lower-generation-repeats", "Messages after a second recovery are mistaken for repetitions",
-            from: "the rule for messages", in: "RaftApplication/Mail/MailEntry", profile: .messages),
+            from: "the rule for messages", in: "RaftApplication/Delivery/Acknowledgement", profile: .messages),
         .init(
             "76.5", "any-cut-is-a-backup", "A backup takes snapshots that are not one moment",
-            from: "the rule for backups of actors", in: "RaftApplication/Mail/MailMarks", profile: .messages),
+            from: "the rule for backups of actors", in: "RaftApplication/Delivery/DeliveryProgress", profile: .messages),
         .init(
             "76.6", "forgets-during-backup", "A paused group forgets messages, and the backup does not look for that",
-            from: "the rule for backups of actors", in: "RaftApplication/Mail/Courier",
-            "RaftApplication/Mail/MailMarks", profile: .messages),
+            from: "the rule for backups of actors", in: "RaftApplication/Delivery/MessageSender",
+            "RaftApplication/Delivery/DeliveryProgress", profile: .messages),
         .init(
             "76.7", "reply-ignores-version", "A reply is applied before its group has the version that it needs",
-            from: "the rule for messages", in: "RaftApplication/Mail/MailDesk", profile: .messages),
+            from: "the rule for messages", in: "RaftApplication/Delivery/BatchAdmission", profile: .messages),
+        .init(
+            "77.1", "no-detour", "Messages wait behind a broken link", from: "the detour",
+            in: "RaftApplication/Delivery/BatchRouter", profile: .links),
+        .init(
+            "77.2", "detour-not-passed-on", "The third host of a detour only names the leader", from: "the detour",
+            in: "RaftApplication/Delivery/BatchReceiver", profile: .links),
+        .init(
+            "77.3", "failed-call-blocks-queue", "A call that has failed keeps its place in the queue",
+            from: "the detour", in: "RaftApplication/Delivery/BatchRouter", profile: .links),
+        .init(
+            "78.1", "backup-lacks-a-group", "A backup ends before its last group", from: "the collection of backups",
+            in: "RaftEmbedding/Groups/GroupCollector", profile: .messages),
+        .init(
+            "78.2", "backup-excuses-its-own-gaps", "A backup blames a recovery for snapshots that do not fit together",
+            from: "the collection of backups", in: "RaftEmbedding/Groups/GroupCollector", profile: .messages),
     ]
 
     private static let ofTraps: [DeclaredMutant] = [
