@@ -186,11 +186,13 @@ struct WaitingTests {
         for node in nodes { await node.stop() }
     }
 
-    @Test("Effects keep to their limit, and one that hangs is cancelled and tried again")
-    func effects() async throws {
+    // An attempt that outlasts its timeout loses its slot, as any may on a busy machine. So the limit is checked without one.
+    @Test("Effects keep to their limit, and one that hangs is cancelled and tried again", arguments: [false, true])
+    func effects(oneHangs: Bool) async throws {
         let node = try await Lab([1]).application(Reminders(), 1)
         let seen = Locked((running: 0, most: 0, ids: [EffectID]()))
-        async let performing: Void = node.performEffects(maximumConcurrent: 3, timeout: .milliseconds(300)) {
+        let timeout = oneHangs ? Duration.milliseconds(300) : .seconds(3600)
+        async let performing: Void = node.performEffects(maximumConcurrent: 3, timeout: timeout) {
             text, id in
             let isFirst = seen.withLock { seen in
                 seen.running += 1
@@ -199,12 +201,14 @@ struct WaitingTests {
                 return !seen.ids.contains(id)
             }
             defer { seen.withLock { $0.running -= 1 } }
-            try await Task.sleep(for: text == "0" && isFirst ? .seconds(1000) : .milliseconds(5))
+            try await Task.sleep(for: oneHangs && text == "0" && isFirst ? .seconds(1000) : .milliseconds(5))
         }
         _ = try await retrying { try await node.propose(.setMany(20)) }
         try await node.until { $0.fired.count == 20 }
         try await eventually("all are done") { try await node.propose(.cancel("")) == 0 }
-        #expect(seen.withLock { $0.most <= 3 && $0.ids.count > 20 && Set($0.ids).count == 20 })
+        let end = seen.withLock { $0 }
+        #expect(Set(end.ids).count == 20)
+        #expect(oneHangs ? end.ids.count > 20 : end.most <= 3)
         await #expect(throws: RaftError.self) { try await node.performEffects { _, _ in } }
         await node.raft.stop()
         try await performing
