@@ -1,0 +1,43 @@
+import Raft
+import Testing
+
+@testable import RaftApplication
+
+@Suite("The way of a batch to its leader")
+struct BatchRouterTests {
+    /// Notes the third host of each call, and fails them all.
+    private struct FailingNetwork: DeliveryNetwork {
+        let ways = Locked<[NodeID?]>([])
+
+        func deliver(
+            _ batches: [EncodedBatch], toGroup group: Int, through host: NodeID?,
+            _ done: @escaping @Sendable (Result<[BatchResult], RaftError>) -> Void
+        ) {
+            ways.withLock { $0.append(host) }
+            done(.failure(RaftError(host == nil ? .unavailable : .transport, "no answer")))
+        }
+    }
+
+    private func ways(leader: NodeID?, isForwarded: Bool = false) -> [NodeID?] {
+        let network = FailingNetwork()
+        let router = BatchRouter(network, seed: 1) { _ in
+            Detour(from: 1, unreachable: [3], voters: [1, 2, 3], leader: leader)
+        }
+        let errors = Locked<[RaftError.Code?]>([])
+        router.send([[1]], toGroup: 0, isForwarded: isForwarded) { result in
+            errors.withLock { $0.append(result.failure?.code) }
+        }
+        #expect(errors.withLock { $0 } == [.unavailable])
+        return network.ways.withLock { $0 }
+    }
+
+    @Test("The detour comes first only if the leader is out of reach, and the error is that of the direct way")
+    func order() {
+        #expect(ways(leader: 3) == [2, nil])
+        #expect(ways(leader: nil) == [2, nil])
+        #expect(ways(leader: 2) == [nil, 2])
+    }
+
+    @Test("A batch that is passed on takes no second detour")
+    func noCircle() { #expect(ways(leader: 3, isForwarded: true) == [nil]) }
+}

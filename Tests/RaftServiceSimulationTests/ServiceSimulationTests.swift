@@ -1,0 +1,13 @@
+import TestSupport
+import Testing
+
+@testable import RaftServiceSimulation
+
+// Random seeds need the optimized simulator: see .ci/checks/simulation.
+@Suite("The simulation of a service", .heavy)
+struct ServiceSimulationTests {
+    @Test("A backup under load restores all acknowledged transfers")
+    func restore() throws {
+        #expect(try ServiceSimulation(seed: 0).run([Restore.self]).acknowledged > 0)
+    }
+}
