@@ -165,9 +165,9 @@ struct GroupLifeTests {
         try lab.kill(1, 2)
         lab.world.template.raisesClusterVersion = true
         try lab.start(1)
-        #expect(lab.world.host(1).host?.memory.isDurable == false)
+        #expect(lab.world.host(1).host?.context.memory.isDurable == false)
         try lab.start(2)
-        #expect(lab.world.host(1).host?.memory.isDurable == true)
+        #expect(lab.world.host(1).host?.context.memory.isDurable == true)
     }
 
     @Test("A repair completes although its caller and all hosts end after the old voter is removed")

@@ -12,7 +12,7 @@ struct HostVersionTests {
     func hostOutside() throws {
         let lab = try HostLab()
         let outsider = try #require(lab.world.host(5).host)
-        outsider.connections.beat.version = .standbys
+        outsider.context.connections.beat.version = .standbys
         try lab.create("a", on: 1, 2, 3)
         try lab.pass(seconds: 10)
         let nodes = try [1, 2, 3].map { try lab.node("a", on: $0) }
@@ -32,7 +32,7 @@ struct HostVersionTests {
         }
         #expect(refusal?.message.contains("host 5 cannot read") == true)
 
-        outsider.connections.beat.version = .newest
+        outsider.context.connections.beat.version = .newest
         try lab.pass(seconds: 3)
         #expect(try versionAfterKey() == .idempotencyKeys)
     }

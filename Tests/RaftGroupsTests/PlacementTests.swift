@@ -351,7 +351,7 @@ struct PlacementTests {
     @Test("A founder that crashes completes the groups after its restart", arguments: [0, 2, 5, 10, 20])
     func interrupted(milliseconds: Int) throws {
         for host in lab.world.hosts.prefix(3) { host.start() }
-        for _ in 1...5000 where lab.world.host(1).host?.memory.isFounding != true {
+        for _ in 1...5000 where lab.world.host(1).host?.context.memory.isFounding != true {
             try lab.world.run(for: .milliseconds(1))
         }
         try lab.world.run(for: .milliseconds(milliseconds))

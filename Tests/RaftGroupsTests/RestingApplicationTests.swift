@@ -65,10 +65,10 @@ private final class BellLab {
             loops: .init(loop: loop, disk: loop, preparation: nil, apply: { loop }, reads: { loop }, builds: { loop }),
             seed: UInt64(loops.count), logger: Logger(label: "test") { [lines] _ in WarningLog(lines: lines) },
             machine: { _ in HostedApplication(bell) }, failed: { Issue.record($0) })
-        host.owner = BellOwner { [jump, scheduler] in
+        let owner = BellOwner { [jump, scheduler] in
             LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 })
         }
-        host.start {}
+        host.start(HostHooks(owner: owner)) {}
         (hosts[id], directories[id]) = (host, directory)
         loops.append(loop)
     }

@@ -11,7 +11,7 @@ struct RestoredHostTests {
     @Test("A majority creates a saved group only once all hosts answer", arguments: [1, 2] as [NodeID])
     func silentHost(caller: NodeID) throws {
         let lab = try HostLab(starting: [1, 2, 3, 4])
-        lab.world.host(1).host?.memory[isSaved: "a"] = true
+        lab.world.host(1).host?.context.memory[isSaved: "a"] = true
         #expect(throws: RaftError.self) { try lab.call(at: caller) { $0.create("a", on: [1], within: $1, $2) } }
         #expect(lab.places(of: "a") == [])
         try lab.start(5)
@@ -21,8 +21,8 @@ struct RestoredHostTests {
     private func restore(_ id: NodeID, _ generation: HostGeneration, in lab: HostLab) throws {
         lab.world.host(id).start()
         let host = try #require(lab.world.host(id).host)
-        host.memory.generation = generation
-        host.publishGeneration()
+        host.context.memory.generation = generation
+        host.context.publishGeneration()
     }
 
     @Test("An empty host does not join a drill that calls it")
@@ -51,8 +51,8 @@ struct RestoredHostTests {
         lab.world.settings.layout = GroupLayout(groupCount: 2, replicaCount: 1, bootstraps: true)
         try lab.start(1)
         let first = try #require(lab.world.host(1).host)
-        first.memory.generation = HostGeneration(id: 1 << 48)
-        first.publishGeneration()
+        first.context.memory.generation = HostGeneration(id: 1 << 48)
+        first.context.publishGeneration()
         try lab.start(2, 3, 4, 5)
         try lab.pass(seconds: 40)
         #expect(lab.world.hosts.map(\.groups.count) == [0, 0, 0, 0, 0])

@@ -5,7 +5,8 @@ internal import RaftStorage
 /// Runs a ``SafetyChecker`` for each generation of each group, on the writes, snapshots, messages and status of its replicas.
 ///
 /// It leaves out the checks of timers, because groups rest.
-final class GroupSafety {
+final class GroupSafety: @unchecked Sendable {
+    // @unchecked: a simulation runs on one thread.
     private final class Generation {
         let checker: SafetyChecker
         /// The newest replica on each host.
@@ -37,16 +38,19 @@ final class GroupSafety {
 
     init(_ world: HostSimulation) { self.world = world }
 
-    /// Call it before the host starts.
-    func observe(_ host: GroupHost<Chain>) {
-        host.observer = { [unowned self, id = host.id] in try starting($0, on: id, $1, $2) }
-        host.recoveries = (Self.gap, { [unowned self] in recovering($0) })
+    /// Returns the hooks with which the host must start.
+    func observe(_ host: GroupHost<Chain>) -> HostHooks<Chain> {
+        var hooks = HostHooks<Chain>()
+        hooks.observer = { [unowned self, id = host.id] in try starting($0, on: id, $1, $2) }
+        hooks.recoveryGap = Self.gap
+        hooks.onRecovery = { [unowned self] in recovering($0) }
         host.log.observer = { [unowned self, id = host.id] incarnation, operation, isDurable in
             guard let replica = replicas[incarnation] else { return }
             guard isDurable else { return replica.underWay.append(operation) }
             replica.underWay = []
             report(of: incarnation) { $0.wrote([operation], on: id) }
         }
+        return hooks
     }
 
     private func report(of incarnation: Incarnation, _ event: @escaping (SafetyChecker) -> Void) {

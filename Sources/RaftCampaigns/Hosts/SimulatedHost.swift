@@ -5,13 +5,13 @@ internal import RaftGroups
 typealias SimulatedHost = SimulatedMachine<Chain, HostSimulation>
 
 extension SimulatedHost {
-    func start() {
+    /// - Parameter hooks: replace those of the safety checks.
+    func start(_ hooks: HostHooks<Chain>? = nil) {
         guard lifetime == nil else { return }
         var settings = world.settings
         settings.zone = world.zone(of: id)
         boot(settings, hosts: world.addresses, configure: { _ in }, machine: { [unowned self] in machine(of: $0) })
-        if let host { world.safety?.observe(host) }
-        host?.start {}
+        if let host { host.start(hooks ?? world.safety?.observe(host) ?? HostHooks()) {} }
     }
 
     private func machine(of group: String) -> sending Chain {

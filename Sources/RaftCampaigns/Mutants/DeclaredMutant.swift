@@ -665,16 +665,16 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "RaftGroups/Rules/BalanceRules", profile: .hosts),
         .init(
             "65.1", "recovery-ends-old-replica-first", "A recovery ends the old replica before the new one begins",
-            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+            from: "the recovery of a group", in: "RaftGroups/Replicas/ReplicaManager+Recovery", profile: .hosts),
         .init(
             "65.2", "recovery-asks-nobody", "A group is recovered although its majority answers",
-            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+            from: "the recovery of a group", in: "RaftGroups/Rules/RecoveryRules", profile: .hosts),
         .init(
             "65.3", "superseded-replica-stays", "An old replica outlives the recovery of its group",
             from: "the recovery of a group", in: "RaftGroups/Network/HostMessage", profile: .hosts),
         .init(
             "65.4", "recovery-overlooks-starting-host", "A replica that is starting counts as lost",
-            from: "the recovery of a group", in: "RaftGroups/Host/GroupHost+Recovery", profile: .hosts),
+            from: "the recovery of a group", in: "RaftGroups/Rules/RecoveryRules", profile: .hosts),
         .init(
             "65.5", "recovery-overlooks-stopped-replica", "A stopped replica counts as lost",
             from: "the recovery of a group", in: "RaftGroups/Rules/EndingRules", profile: .hosts),
@@ -689,7 +689,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "RaftGroups/Placement/PlacementRules", profile: .placement),
         .init(
             "66.4", "stalled-host-plans", "A host whose disk hangs plans, and waits for its own answers",
-            from: "release 0.4.0", in: "RaftGroups/Placement/GroupHost+Planner", "RaftGroups/Host/GroupHost+Serving",
+            from: "release 0.4.0", in: "RaftGroups/Placement/Planner", "RaftGroups/Requests/RequestServer",
             "RaftGroups/Network/HostConnections", profile: .placement),
     ]
 

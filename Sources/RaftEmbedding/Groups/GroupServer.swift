@@ -11,6 +11,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
 
     let replicas: LocalReplicas<Node>
     private let clients: GroupClientService<Node>
+    private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
     let shared: SharedServices
     private let disk = ThreadLoop(name: "raft-disk")
@@ -95,7 +96,6 @@ final class GroupServer<Node: ServingNode>: Sendable {
             network: TLSHostNetwork(wire: wire),
             loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
             failed: { failed.yield($0) })
-        host.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         template.environment.traps?.onTrap.set { [weak host] in
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
@@ -105,7 +105,9 @@ final class GroupServer<Node: ServingNode>: Sendable {
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             return try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
         }
-        host.owner = replicas
+        var hooks = HostHooks<Machine>(owner: replicas)
+        hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
+        self.hooks = hooks
         clients = GroupClientService(host, replicas, rules, audit: shared.audit, timers: loop)
     }
 
@@ -171,7 +173,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         }
         shared.serve(admin: GroupService(host, replicas, clients, shared).table)
         await withCheckedContinuation { started in
-            host.start { started.resume() }
+            host.start(hooks) { started.resume() }
             // By then it has recalled the other hosts.
             shared.loop.post(Block { [host, shared] in shared.releaseClients(afterHearing: host.knownHosts.count) })
         }

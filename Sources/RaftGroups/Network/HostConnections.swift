@@ -31,7 +31,8 @@ final class HostConnections: @unchecked Sendable {
     typealias Answer = @Sendable (Result<GroupReport, RaftError>) -> Void
 
     /// Another host.
-    final class Peer {
+    final class Peer: @unchecked Sendable {
+        // @unchecked: belongs to the host's loop.
         let id: NodeID
         var address: String
         var connection: HostConnection?

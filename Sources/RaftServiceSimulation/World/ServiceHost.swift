@@ -90,8 +90,7 @@ final class ServiceHost: @unchecked Sendable {
         var forHosts = ServiceTable()
         forHosts.register(HostMethods.inGroup, clients.serveHost)
         for method in backups.methods { forHosts.register(method, backups.serve) }
-        host.owner = nodes
-        host.start {}
+        host.start(HostHooks(owner: nodes)) {}
         return Process(
             lifetime: lifetime, host: host, nodes: nodes, backups: backups, forClients: clients.table,
             forHosts: forHosts)

@@ -1,4 +1,4 @@
-// Deletion and recovery: `EndingRules`, GroupHost+Ending.swift and GroupHost+Recovery.swift.
+// Deletion and recovery: `EndingRules`, `RecoveryRules` and `ReplicaManager`.
 
 #define SUPERSEDED 1
 #define PROBABLY_DELETED 2
@@ -55,7 +55,7 @@ inline findLiving() {
 #define ERASES(how) (how == SURELY_DELETED && STATED(host[h], h) != 0)
 #endif
 
-// `GroupHost.end`: replaces what host h has by a tombstone.
+// `ReplicaManager.end`: replaces what host h has by a tombstone.
 inline leaveTombstone(how, lineage) {
     chosen = (how == SUPERSEDED || (how == SURELY_DELETED && lineage == 0) -> STATED(host[h], h) : lineage);
     if
@@ -76,7 +76,7 @@ inline leaveTombstone(how, lineage) {
     host[h].generation = chosen
 }
 
-// `GroupHost.delete`. Unless it is forced, host h has answered as the leader.
+// `GroupOperations.delete`. Unless it is forced, host h has answered as the leader.
 inline decideDeletion(isForced) {
     findLiving();
     hosts = (living != 0 -> living : (tombstones != 0 -> tombstones : CALL.heard));
@@ -124,7 +124,7 @@ inline bury() {
     fi
 }
 
-// `GroupHost.recover` and `RecoveryPlan`, at host h. Requests wait while the replica is replaced, so that is one step.
+// `RecoveryRules` and `RecoveryPlan`, at host h. Requests wait while the replica is replaced, so that is one step.
 inline decideRecovery() {
     findEnding(host[h], h);
     isRefused = strongest != 0 || host[h].hasEnded || VOTERS(host[h].generation) == SET(h);

@@ -1,4 +1,4 @@
-// Creation: `FoundingRules`, and `create`, `claim` and `spread` in GroupHost+Life.swift.
+// Creation: `FoundingRules`, and `create`, `claim` and `spread` in GroupOperations+Create.swift.
 
 #define FOUNDERS (c == 0 -> FIRST_FOUNDERS : SECOND_FOUNDERS)
 #define HAVE_ANSWERED(set) (((set) & ~CALL.heard) == 0)

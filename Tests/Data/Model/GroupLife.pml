@@ -67,7 +67,7 @@ inline serveInquiry() {
     fi
 }
 
-// `GroupHost.reconcile`, at host h.
+// `Reconciler.reconcile`, at host h.
 inline decideTending() {
     findLiving();
     findEnding(host[h], h);

@@ -1,0 +1,188 @@
+internal import Logging
+internal import Raft
+internal import RaftStorage
+
+/// The actor that runs a host. It starts and stops the other parts, gives them their turns at each beat, and routes to
+/// them what callers and other hosts ask. It decides nothing about groups itself.
+///
+/// A part knows only those that are made before it in `init`. The ``ReplicaManager`` reaches later ones by a
+/// ``ReplicaEvent``, which this actor routes.
+actor HostSupervisor<Machine: StateMachine>: HostActor {
+    enum Message: Sendable {
+        case start(HostHooks<Machine>, done: @Sendable () -> Void)
+        case stop(done: @Sendable () -> Void)
+        case abandon
+        case call(HostOperation, HostCall)
+        case prepare(String, host: NodeID, address: String, HostCall)
+        case redirect(String, done: @Sendable (RaftError) -> Void)
+        /// These replicas hold so many bytes of a log that has grown beyond its limit.
+        case logCrowded([(replica: Incarnation, byteCount: Int)])
+        case replica(ReplicaEvent<Machine>)
+    }
+
+    nonisolated let unownedExecutor: UnownedSerialExecutor
+    nonisolated let context: HostContext
+    nonisolated let backups: HostBackups<Machine>
+    private let deletedNames: DeletedNames
+    private let replicas: ReplicaManager<Machine>
+    private let elections: ElectionScheduler<Machine>
+    private let directory: HostDirectory<Machine>
+    private let requests: RequestServer<Machine>
+    private let operations: GroupOperations<Machine>
+    private let layout: LayoutManager<Machine>
+    private let inventory: Inventory<Machine>
+    private let monitor: HostMonitor<Machine>
+
+    init(_ context: HostContext, factory: ReplicaFactory<Machine>, published: PublishedState<Machine>) {
+        self.context = context
+        unownedExecutor = context.executor.asUnownedSerialExecutor()
+        deletedNames = DeletedNames(context)
+        replicas = ReplicaManager(context, factory: factory, published: published, deletedNames: deletedNames)
+        elections = ElectionScheduler(context, replicas: replicas)
+        directory = HostDirectory(context, replicas: replicas)
+        backups = HostBackups(context, replicas: replicas, directory: directory)
+        requests = RequestServer(context, replicas: replicas, backups: backups)
+        operations = GroupOperations(context, replicas: replicas, directory: directory, backups: backups)
+        let planner = Planner(context, directory: directory)
+        layout = LayoutManager(context, replicas: replicas, operations: operations, planner: planner)
+        inventory = Inventory(context, replicas: replicas, deletedNames: deletedNames)
+        monitor = HostMonitor(
+            context, published: published.status, replicas: replicas, elections: elections, planner: planner,
+            layout: layout, inventory: inventory)
+    }
+
+    func receive(_ message: Message) {
+        switch message {
+        case .start(let hooks, let done): start(hooks, done)
+        case .stop(let done): stop(done)
+        case .abandon:
+            replicas.send(.abandonAll)
+            release()
+        case .call(let operation, let call): route(operation, call)
+        case .prepare(let name, let host, let address, let call): operations.prepare(name, on: host, at: address, call)
+        case .redirect(let name, let done): operations.redirect(from: name, done)
+        case .logCrowded(let sizes): replicas.send(.makeRoom(sizes))
+        case .replica(let event): route(event)
+        }
+    }
+
+    private func route(_ operation: HostOperation, _ call: HostCall) {
+        switch operation {
+        case .create(let name, let hosts): operations.create(name, on: hosts, call)
+        case .move(let name, let source, let target): operations.move(name, from: source, to: target, call)
+        case .delete(let name, let force): operations.delete(name, force: force, call)
+        case .recover(let name): operations.recover(name, call)
+        case .discard(let name): operations.discard(name, call)
+        case .retire(let host): directory.send(.retire(host, call))
+        case .forget(let host): directory.send(.forget(host, call))
+        case .awaitLayout: layout.send(.awaitLeaders(call))
+        case .drain(let isWanted):
+            context.phase.isDrained = isWanted
+            if !isWanted { directory.send(.endRetirement) }
+            monitor.send(.awaitDrained(call))
+        }
+    }
+
+    private func route(_ event: ReplicaEvent<Machine>) {
+        switch event {
+        case .starting(let replica): elections.send(.add(replica))
+        case .withdrawn(let name): elections.send(.remove(name))
+        case .ended(let name, let wasSound): inventory.send(.ended(name, wasSound: wasSound))
+        case .missing(let name): inventory.send(.missing(name))
+        }
+    }
+
+    // MARK: Start, beat and stop
+
+    private func start(_ hooks: HostHooks<Machine>, _ done: @escaping @Sendable () -> Void) {
+        if log.openedAt == 0, template.raisesClusterVersion { memory.makeDurable() }
+        if !memory.isDurable {
+            logger.notice(
+                "keeping the format of 0.3.0 while the version is held, or a host is older or does not answer")
+        }
+        // The layout comes first, because it may add to the hosts that count as listed.
+        layout.send(.start)
+        directory.send(.start(onSuperseded: hooks.onSuperseded))
+        replicas.send(.load(hooks, events: { [weak self] in self?.send(.replica($0)) }))
+        monitor.send(.start)
+        connections.beat.isDraining = true
+        connections.start(self)
+        tick()
+        requests.resumeMoves()
+        let started = action { [self] in
+            context.phase.isStarted = true
+            if !phase.isStopping { monitor.send(.scan) }
+            done()
+        }
+        replicas.send(.startAll(done: started))
+    }
+
+    /// Runs once per heartbeat interval. The first two steps complete the beat that the connections then send.
+    private func tick() {
+        guard connections.owner != nil else { return }
+        monitor.send(.watchLog)
+        directory.send(.tick)
+        connections.tick(hasElections: elections.hasBacklog)
+        context.conditions.timeoutPercentage = connections.timers.percentage
+        if connections.hasPaused { inventory.send(.processPaused) }
+        elections.send(.tick)
+        deletedNames.send(.tick)
+        monitor.send(.tick)
+        layout.send(.tick)
+        after(template.heartbeatInterval) { [self] in tick() }
+    }
+
+    private func stop(_ done: @escaping @Sendable () -> Void) {
+        context.phase.isStopping = true
+        // This writes down how far the other hosts have got.
+        directory.send(.tick)
+        connections.beat.isDraining = true
+        replicas.send(.stopAll(done: action { [self] in close(done) }))
+    }
+
+    private func close(_ done: @escaping @Sendable () -> Void) {
+        guard !replicas.hasChanges else { return after(.milliseconds(10)) { [self] in close(done) } }
+        release()
+        context.loops.disk.post(
+            Block { [log] in
+                log.close()
+                done()
+            })
+    }
+
+    /// Drops the connections, replicas and timers, which all refer back to the host.
+    private func release() {
+        connections.stop()
+        replicas.send(.releaseAll)
+        loop.end()
+    }
+}
+
+// MARK: What other hosts send
+
+extension HostSupervisor: HostConnectionsOwner {
+    nonisolated func serve(_ request: GroupRequest, _ name: String, answer: @escaping HostConnections.Answer) {
+        switch request {
+        case .listDeleted(let position):
+            var report = GroupReport(.unknown, context.disk)
+            report.deletedNames = deletedNames.page(from: position)
+            answer(.success(report))
+        case .retire:
+            directory.send(.retireItself)
+            answer(.success(GroupReport(.unknown, context.disk)))
+        default: requests.serve(request, name, answer)
+        }
+    }
+
+    nonisolated func heard(_ beat: HostBeat, from host: NodeID) -> Bool { directory.admit(beat, from: host) }
+
+    nonisolated func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool {
+        directory.meet(other, on: host, mayJoin: mayJoin)
+    }
+
+    nonisolated func transport(for hello: Hello) -> Result<ReplicaTransport, LinkEnd> { replicas.transport(for: hello) }
+    nonisolated func isSuperseded(_ hello: Hello) -> Bool { replicas.isSuperseded(hello) }
+    nonisolated func met(_ hello: Hello, on transport: ReplicaTransport) { replicas.send(.met(hello, transport)) }
+    nonisolated func heardDeleted(_ transport: ReplicaTransport) { replicas.send(.heardDeleted(transport)) }
+    nonisolated func heardSuperseded(_ transport: ReplicaTransport) { replicas.send(.heardSuperseded(transport)) }
+}

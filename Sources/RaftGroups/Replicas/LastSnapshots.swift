@@ -1,0 +1,42 @@
+internal import Raft
+internal import RaftStorage
+
+/// Makes snapshots of one group after another before a host stops, until all are made or the time is up.
+struct LastSnapshots<Machine: StateMachine>: Sendable {
+    private static var timeLimit: Duration { .seconds(2) }
+
+    /// Nil once the caller has been told.
+    private let waiting: Locked<Block?>
+
+    init(_ done: @escaping @Sendable () -> Void) { waiting = Locked(Block(done)) }
+
+    /// - Parameter version: that of the program. A group below it may still go back to the earlier program.
+    func begin(_ groups: [String: PublishedReplica<Machine>], version: UInt32, on loop: any Loop) {
+        let due = groups.sorted { $0.key < $1.key }.map(\.value).filter { group in
+            group.node.withStatus {
+                $0.role != .stopped && $0.applicationVersion >= version
+                    && $0.snapshot?.last.index != $0.lastApplied && $0.snapshot?.byteCount ?? 0 <= 16 << 20
+            }
+        }
+        loop.after(Self.timeLimit, Block { finish() })
+        make(due[...])
+    }
+
+    private var isAwaited: Bool { waiting.withLock { $0 != nil } }
+
+    private func finish() { waiting.withLock { $0.take() }?.activate() }
+
+    private func make(_ rest: ArraySlice<PublishedReplica<Machine>>) {
+        guard let group = rest.first, isAwaited else { return finish() }
+        group.node.triggerSnapshot { result in
+            group.reads.post(
+                Block {
+                    // Otherwise only a purge removes old snapshots, and a short log is not purged.
+                    if result.failure == nil, isAwaited {
+                        try? group.snapshots.prune(endingBefore: 0)
+                    }
+                    make(rest.dropFirst())
+                })
+        }
+    }
+}

@@ -1,0 +1,39 @@
+internal import Raft
+
+/// What a scan needs of a node's status. The default stands for a replica without a node.
+struct ReplicaSummary {
+    var role = NodeRole.stopped
+    var isResting = false
+    var hasLeader = false
+    var isRemoved = false
+    var isMember = true
+    /// Whether the deletion of its group is committed.
+    var hasEnded = false
+    /// Whether nothing suggests that it needs to be reconciled.
+    var isInOrder = false
+    var isRecovered = false
+    var applied = LogIndex.zero
+    /// Whether committed entries wait to be applied.
+    var hasBacklog = false
+    var lackOfVote: String?
+    var isFull = false
+
+    init() {}
+
+    init(_ status: NodeStatus) {
+        role = status.role
+        isResting = status.isResting
+        hasLeader = status.leader != nil
+        isRemoved = status.isRemoved
+        isMember = !isRemoved && status.configuration?.contains(status.id) != false
+        lackOfVote = status.lackOfVote
+        isFull = status.logShortage != nil
+        isRecovered = status.configuration?.followsRecovery(at: status.last) == true
+        applied = status.lastApplied
+        hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
+        hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex
+        // A learner has no timer that would tell it that its leader is gone.
+        isInOrder =
+            hasLeader && !isRemoved && (role != .learner || isResting) && status.peers.allSatisfy(\.isReachable)
+    }
+}
