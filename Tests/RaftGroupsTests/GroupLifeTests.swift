@@ -236,8 +236,9 @@ struct GroupLifeTests {
         try lab.recover("a", on: 1)
         try lab.write("a", at: 1)
         try lab.kill(1)
-        lab.world.host(1).start()
-        lab.world.host(1).host?.observer = { _, _, _ in throw Unexpected("it cannot start") }
+        var hooks = HostHooks<Chain>()
+        hooks.observer = { _, _, _ in throw Unexpected("it cannot start") }
+        lab.world.host(1).start(hooks)
         try lab.start(2, 3)
         try lab.pass(seconds: 30)
         try lab.kill(1)

@@ -33,6 +33,7 @@ private final class BellLab {
     var version: UInt32 = 0
     let lines = Locked<[String]>([])
     private let disks = (0...3).map { _ in SimulatedFileSystem() }
+    private var owners: [NodeID: BellOwner] = [:]
     private var hosts: [NodeID: GroupHost<HostedApplication<Bell>>] = [:]
     private var loops: [SimulatedLoop] = []
     private var directories: [NodeID: DataDirectory] = [:]
@@ -68,6 +69,7 @@ private final class BellLab {
         let owner = BellOwner { [jump, scheduler] in
             LeaderTime(sinceEpoch: .seconds(1 << 30) + scheduler.now + jump.withLock { $0 })
         }
+        owners[id] = owner
         host.start(HostHooks(owner: owner)) {}
         (hosts[id], directories[id]) = (host, directory)
         loops.append(loop)
@@ -85,7 +87,7 @@ private final class BellLab {
         try start(id, Bell())
     }
 
-    func node(_ id: NodeID) -> ApplicationNode<Bell>? { (hosts[id]?.owner as? BellOwner)?.nodes.withLock { $0["a"] } }
+    func node(_ id: NodeID) -> ApplicationNode<Bell>? { owners[id]?.nodes.withLock { $0["a"] } }
 
     func leader() throws -> ApplicationNode<Bell> {
         try #require(hosts.keys.compactMap(node).first { $0.status.role == .leader })
