@@ -39,7 +39,7 @@ extension Actor {
     ///
     /// `body` must not capture the isolated `self` of another actor: that crashes Debian's Swift 6.2.
     @inline(__always)
-    nonisolated func onLoop<Result: Sendable>(_ body: (isolated Self) throws -> Result) rethrows -> Result {
+    package nonisolated func onLoop<Result: Sendable>(_ body: (isolated Self) throws -> Result) rethrows -> Result {
         #if DEBUG
             preconditionIsolated()
         #endif
