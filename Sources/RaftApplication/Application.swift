@@ -60,7 +60,7 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     /// may use the time, the caller, timers and effects only if ``ApplicationContext/hasTime``.
     static var firstVersion: UInt32 { get }
 
-    /// For the library; nil unless this is an ``ActorGroup``.
+    /// For ``ActorGroup``. Leave it nil.
     @_documentation(visibility: internal)
     static var actorHooks: ActorHooks<Self>? { get }
 }

@@ -37,8 +37,9 @@ func decodedOutput<Value>(from bytes: ArraySlice<UInt8>) throws -> Value {
     return try read(type)
 }
 
-extension CodedOutput: ProgramValue {
-    package var programValue: any Sendable { value }
+extension CodedOutput {
+    @_documentation(visibility: internal)
+    public var outputHooks: OutputHooks? { OutputHooks(programValue: value) }
 }
 
 extension Application where Output == CodedOutput<PlainOutput>, PlainOutput: Codable {

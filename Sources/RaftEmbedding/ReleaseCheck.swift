@@ -11,11 +11,10 @@ struct ReleaseCheck: Sendable {
     private let logger: Logger
 
     /// Blocks.
-    init<Machine: StateMachine>(
-        of type: Machine.Type, initial: Machine?, _ settings: ProcessSettings, logger: Logger
+    init<Node: ServingNode>(
+        of _: Node.Type, initial: Node.Replicated?, _ settings: ProcessSettings, logger: Logger
     ) {
-        outline = ReleaseOutline(
-            of: type, initial: initial, version: settings.node.applicationVersion, build: Release.build ?? "")
+        outline = Node.outline(initial: initial, version: settings.node.applicationVersion, build: Release.build ?? "")
         (encoded, self.settings, self.logger) = (outline.encoded, settings, logger)
         do { earlier = try ReleaseFile(in: settings.directory).read() } catch {
             earlier = nil

@@ -118,7 +118,12 @@ private struct Pair {
 
     func expectSameHashes() throws {
         #expect(try CodedDigest(of: table).value == CodedDigest(of: model).value)
-        #expect(StateFingerprint.of(table) == StateFingerprint.of(model))
+        func fingerprint(of value: some Encodable) -> StateFingerprint {
+            let fingerprinter = Fingerprinter()
+            fingerprinter.add(value, as: "")
+            return fingerprinter.fingerprint
+        }
+        #expect(fingerprint(of: table) == fingerprint(of: model))
     }
 }
 

@@ -92,7 +92,7 @@ private enum New {
 @Suite("What a start compares")
 struct ReleaseOutlineTests {
     private func outline<Target: Quota>(_: Target.Type) -> ReleaseOutline {
-        ReleaseOutline(of: ActorGroup<Quotas<Target>>.self, initial: nil, version: Target.release, build: "")
+        ReleaseOutline(application: ActorGroup<Quotas<Target>>.self, initial: nil, version: Target.release, build: "")
     }
 
     private func objections(_ new: (some Quota).Type, after old: (some Quota).Type) -> String {
@@ -136,7 +136,7 @@ struct ReleaseOutlineTests {
     @Test("A state machine's initial state is compared only between builds")
     func machine() {
         func outline(_ limit: Int, _ build: String) -> ReleaseOutline {
-            ReleaseOutline(of: Limited.self, initial: Limited(limit: limit), version: 0, build: build)
+            ReleaseOutline(machine: Limited.self, initial: Limited(limit: limit), version: 0, build: build)
         }
         #expect(outline(2, "a").objections(to: outline(1, "a").encoded) == [])
         #expect(outline(1, "b").objections(to: outline(1, "a").encoded) == [])

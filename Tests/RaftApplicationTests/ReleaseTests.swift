@@ -98,9 +98,11 @@ struct ReleaseTests {
             }
             for _ in 1...3 {
                 let done = ids().filter { $0.index <= 5 && random.next() % 2 == 0 }
-                let (left, report) = (ids().filter { !done.contains($0) }, effects.report(done, through: 6))
+                let (left, report) = (
+                    ids().filter { !done.contains($0) }, effects.report(done, through: 6, of: Shop.self)
+                )
                 #expect(report.count <= 2 * done.count && report.filter { effects[$0] != nil } == done)
-                for _ in 1...2 { effects.finish(report) }
+                for _ in 1...2 { effects.finish(report, of: Shop.self) }
                 #expect(ids() == left)
             }
         }
@@ -113,12 +115,13 @@ struct ReleaseTests {
                 $0.append($1.element, EffectID(index: 1, number: UInt32($1.offset)))
             }
         }
-        let report = pending([.mail(1), .ship(1), .charge(1)]).report([EffectID(index: 1, number: 2)], through: 1)
+        let report = pending([.mail(1), .ship(1), .charge(1)]).report(
+            [EffectID(index: 1, number: 2)], through: 1, of: Shop.self)
         let lists: [[Work]] = [
             [.charge(1), .ship(1)], [.charge(7), .mail(1), .ship(1)], [.mail(1), .mail(2), .ship(1)],
         ]
         var effects = pending(lists[variant])
-        effects.finish(report)
+        effects.finish(report, of: Shop.self)
         let left = effects.records.map(\.effect)
         #expect(left.count == variant + 1 && !left.contains(.charge(1)) && !left.contains(.charge(7)))
     }

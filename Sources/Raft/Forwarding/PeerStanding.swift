@@ -24,11 +24,6 @@ package enum PeerStanding: Sendable {
     }
 }
 
-/// A ``PeerReceiver`` with a configuration.
-package protocol KnowsMembers: Sendable {
-    func standing(of node: NodeID) -> PeerStanding
-}
-
 /// Lets a leader compare a forwarded command with the member and the caller that it comes from.
 package final class ForwardCheck<Command>: Sendable {
     /// Returns the reason to refuse the command; nil to accept it.

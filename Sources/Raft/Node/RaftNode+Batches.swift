@@ -51,7 +51,7 @@ extension RaftNode {
         payload += command.envelope
         payload += command.bytes
         // What hangs is the code that admits a client's command, which has run by now.
-        if let refusal = traps?.refusal(of: payload[start...], Machine.Command.self, ignoresHangs: true) {
+        if let refusal = traps?.refusal(of: payload[start...], for: Machine.self, ignoresHangs: true) {
             throw refusal
         }
         call.trace = trace(options)

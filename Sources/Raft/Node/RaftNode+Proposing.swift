@@ -115,7 +115,7 @@ extension RaftNode {
     @inline(__always)
     private func post(payload: [UInt8], _ options: ProposalOptions, _ call: PendingCall) {
         let start = options.session == nil ? 0 : SessionRequest.headerSize
-        if let refusal = traps?.refusal(of: payload.dropFirst(start), Machine.Command.self) {
+        if let refusal = traps?.refusal(of: payload.dropFirst(start), for: Machine.self) {
             return call.fail(refusal)
         }
         call.trace = trace(options)

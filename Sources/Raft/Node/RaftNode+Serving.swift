@@ -42,7 +42,7 @@ extension RaftNode {
         handle.successors.set { [mailbox] peer in mailbox.post(.applyFailed(reason(peer))) }
     }
 
-    /// See ``RejoinAuthority``.
+    /// See ``PeerHooks/takesBack``.
     package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { handle.takesBack(peer, token: token) }
 
     /// Begins an election at once, if the cluster has never had one.

@@ -40,7 +40,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
             forwarding: Forwarding = .never, within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
         ) {
-            _ = post(.register(limits), forwarding, timeout, completion)
+            _ = node.post(.register(limits), forwarding, timeout, completion)
         }
 
         /// Like ``keepAlive(_:lowestUnanswered:forwarding:within:)``, with a completion handler.
@@ -49,7 +49,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
             within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
         ) {
-            _ = post(.keepAlive(session, lowestUnanswered: lowestUnanswered), forwarding, timeout, completion)
+            _ = node.post(.keepAlive(session, lowestUnanswered: lowestUnanswered), forwarding, timeout, completion)
         }
 
         /// Like ``close(_:forwarding:within:)``, with a completion handler.
@@ -57,21 +57,12 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
             _ session: SessionID, forwarding: Forwarding = .never, within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
         ) {
-            _ = post(.close(session), forwarding, timeout, completion)
+            _ = node.post(.close(session), forwarding, timeout, completion)
         }
 
         /// Lists the sessions that this node knows, ordered by id. The node may lag behind the leader.
         public func list(completion: @escaping @Sendable ([SessionSummary]) -> Void) {
             node.applier.listSessions(completion)
-        }
-
-        /// Registers a session of a user. The caller must know that every member can read one.
-        package func register(
-            for owner: SessionOwner?, _ options: ProposalOptions,
-            completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
-        ) {
-            _ = post(
-                .register(SessionLimits(node.settings, owner: owner)), options.forwarding, options.timeout, completion)
         }
 
         /// The owners of the sessions that this node has applied. A session never changes its owner.
@@ -83,21 +74,47 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
             _ order: SessionOperation, _ forwarding: Forwarding, _ timeout: Duration?
         ) async throws(RaftError) -> SessionID {
             let slot = PendingCallSlot(outcomeIfCancelled: .unknown)
-            return try await waiting(slot) { done in slot.set(post(order, forwarding, timeout, done)) }
+            return try await waiting(slot) { done in slot.set(node.post(order, forwarding, timeout, done)) }
         }
+    }
+}
 
-        private func post(
-            _ order: SessionOperation, _ forwarding: Forwarding, _ timeout: Duration?,
-            _ completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
-        ) -> PendingSessionCall {
-            let call = PendingSessionCall(completion)
-            let proposal = Proposal(
-                kind: .session, payload: order.encoded, call: call,
-                forward: forwarding.forward(call, deadline: timeout.map { node.loop.now + $0 }))
-            node.offer(.propose(proposal), call)
-            node.deadlines.add(call, within: timeout, "there was no result", outcome: .unknown)
-            return call
-        }
+// For services that are generic over the state machine, and learn only at run time whether its outputs can be stored.
+extension RaftNode {
+    /// Registers a session. With an owner, the caller must know that every member can read one.
+    package func registerSession(
+        for owner: SessionOwner?, _ options: ProposalOptions,
+        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
+    ) {
+        _ = post(.register(SessionLimits(settings, owner: owner)), options.forwarding, options.timeout, completion)
+    }
+
+    package func keepSession(
+        _ session: SessionID, lowestUnanswered: UInt64, _ options: ProposalOptions,
+        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
+    ) {
+        _ = post(
+            .keepAlive(session, lowestUnanswered: lowestUnanswered), options.forwarding, options.timeout, completion)
+    }
+
+    package func closeSession(
+        _ session: SessionID, _ options: ProposalOptions,
+        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
+    ) {
+        _ = post(.close(session), options.forwarding, options.timeout, completion)
+    }
+
+    fileprivate func post(
+        _ order: SessionOperation, _ forwarding: Forwarding, _ timeout: Duration?,
+        _ completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
+    ) -> PendingSessionCall {
+        let call = PendingSessionCall(completion)
+        let proposal = Proposal(
+            kind: .session, payload: order.encoded, call: call,
+            forward: forwarding.forward(call, deadline: timeout.map { loop.now + $0 }))
+        offer(.propose(proposal), call)
+        deadlines.add(call, within: timeout, "there was no result", outcome: .unknown)
+        return call
     }
 }
 

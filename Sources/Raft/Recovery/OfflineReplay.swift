@@ -39,8 +39,8 @@ package enum OfflineReplay {
         let applier = Applier<Machine>(
             machine: machine, loop: loop, node: mailbox, reader: LogReader(store: log, loop: loop),
             maximumBytes: settings.maximumApplyBytes,
-            builder: SnapshotBuilder(store: store, builds: loop, reads: loop), settings: settings)
-        applier.onLoop { $0.trapped.passed = passed }
+            builder: SnapshotBuilder(store: store, builds: loop, reads: loop), settings: settings, passedEntries: passed
+        )
         let opened = Locked<Result<LogID?, RaftError>?>(nil)
         let start = ApplierStart(
             logEnd: recovery.log.last, purged: recovery.log.purged, snapshots: recovery.snapshots,

@@ -23,10 +23,3 @@ package struct Succession: Hashable, Sendable {
         return overflows ? .max : sum
     }
 }
-
-/// A node that tells peers which generations its cluster has superseded, and learns the same of theirs.
-package protocol SuccessionReceiver: PeerReceiver {
-    var generation: ClusterGeneration { get }
-    /// Called on any thread, for a peer whose certificate names this cluster and `peer`.
-    func meet(_ peer: NodeID, of generation: ClusterGeneration)
-}

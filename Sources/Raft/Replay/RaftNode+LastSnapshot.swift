@@ -8,7 +8,7 @@ extension RaftNode {
         guard let check = settings.environment.replayCheck, settings.environment.share == nil,
             settings.snapshotPolicy != .manual,
             check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
-            let store = (applier as? Applier<Machine>)?.builder?.store,
+            let store = applier.snapshotStore,
             withStatus({ $0.applicationVersion }) >= settings.applicationVersion,
             withStatus({ $0.stopReason == nil && $0.snapshot?.byteCount ?? 0 <= ReplayCheck.maximumSnapshotBytes })
         else { return stop() }

@@ -22,16 +22,26 @@ package final class ReplayCheck: Sendable {
     static let maximumSnapshotBytes: UInt64 = 16 << 20
     static let maximumStopDelay = Duration.seconds(2)
 
+    struct State {
+        /// The last entry after which a mark was due.
+        var marked: LogID?
+        /// Whether the state was then small enough for a snapshot at a clean stop.
+        var isSmall = false
+        var isStopping = false
+        var compared: LogID?
+    }
+
     let earlier: ReplayMark?
     let build: String
-    let fingerprint: @Sendable (_ machine: Any) -> StateFingerprint
+    let fingerprint: @Sendable (any StateMachine) -> StateFingerprint
     let save: @Sendable (ReplayMark) -> Void
-    let state = Locked((marked: LogID?.none, isSmall: false, isStopping: false, compared: LogID?.none))
+    let state = Locked(State())
     private let program = Locked<ProgramStamp?>(nil)
 
     /// - Parameter save: called on the state machine's loop, so it must not block.
     package init(
-        earlier: ReplayMark?, build: String = "", fingerprint: @escaping @Sendable (_ machine: Any) -> StateFingerprint,
+        earlier: ReplayMark?, build: String = "",
+        fingerprint: @escaping @Sendable (any StateMachine) -> StateFingerprint,
         save: @escaping @Sendable (ReplayMark) -> Void
     ) {
         self.earlier = earlier

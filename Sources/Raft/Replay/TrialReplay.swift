@@ -20,17 +20,17 @@ package struct TrialReplay {
     package func run<Machine: StateMachine>(
         _ machine: sending Machine, from snapshot: SnapshotManifest?, through end: LogIndex, settings: Configuration
     ) throws(RaftError) -> (state: Machine, warnings: [String]) {
+        var passed: [LogID: Set<String>] = [:]
+        if settings.environment.traps == nil {
+            passed = try PassedEntries.find(in: log, recovery, maximumBytes: settings.maximumApplyBytes)
+        }
         let loop = OfflineLoop()
         let mailbox = MessageQueue<Message>(loop: loop)
         let applier = Applier<Machine>(
             machine: machine, loop: loop, node: mailbox, reader: LogReader(store: log, loop: loop),
             maximumBytes: settings.maximumApplyBytes, builder: SnapshotBuilder(store: store, builds: loop, reads: loop),
-            settings: settings)
+            settings: settings, passedEntries: passed)
         defer { applier.abandon() }
-        if settings.environment.traps == nil {
-            let passed = try PassedEntries.find(in: log, recovery, maximumBytes: settings.maximumApplyBytes)
-            applier.onLoop { $0.trapped.passed = passed }
-        }
         let start = ApplierStart(
             logEnd: last, purged: recovery.log.purged, snapshots: snapshot.map { [$0] } ?? [],
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID,

@@ -29,7 +29,7 @@ enum Message: Sendable {
     case foundElsewhere(NodeID, at: String)
     /// This member has set its data aside, and asks to return as this incarnation.
     case rejoining(NodeID, Incarnation)
-    /// This member has damaged data, and asks whether it may set that aside; see ``RejoinAuthority``.
+    /// This member has damaged data, and asks whether it may set that aside; see ``PeerHooks/takesBack``.
     case rejoinQuestion(NodeID, token: UInt64)
 
     // From this node's own disk, state machine and streams.

@@ -1,101 +1,113 @@
 internal import DequeModule
 internal import Logging
 
-// The applier.
-// Owns the state machine and the index of the last entry that it has applied.
-// Receives read requests, and committed runs in order. Resumes callers itself, so a result never passes through the
-// leader.
-// Never applies a run before its predecessor, and never continues after the state machine has thrown an error,
-// except ``RunPostponed``.
-// Never applies for long without reading its mailbox: callers, reads and a stop do not wait for a backlog.
-// Runs on the node's loop if the state machine is inline, else on the apply loop.
-// Started by the Supervisor; ends with the node.
-
-actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
+/// Owns the state machine, and applies the committed entries to it in order.
+///
+/// It receives runs of entries, reads and snapshots in its mailbox. It resumes callers itself, so a result never passes
+/// through the leader. It runs on the node's loop if the state machine is inline, else on the apply loop. The Supervisor
+/// starts it, and it ends with the node.
+///
+/// Sessions, traps, digests and replay checks are parts with their own state, which see this actor only as an
+/// ``ApplierContext``. This file decides when each of them is called.
+///
+/// Invariants:
+/// - It never applies a run before its predecessor.
+/// - It never continues after the state machine has thrown an error, except ``RunPostponed``.
+/// - It never applies for long without reading its mailbox: callers, reads and a stop do not wait for a backlog.
+actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext {
     nonisolated let unownedExecutor: UnownedSerialExecutor
-    nonisolated let mailbox: MessageQueue<ApplierMessage>
+    private nonisolated let mailbox: MessageQueue<ApplierMessage>
+    let settings: Configuration
+    let logger: Logger?
     let loop: any Loop
     let node: MessageQueue<Message>
     let reader: LogReader
+    let builder: SnapshotBuilder?
+    nonisolated let gate: ServingGate
+    nonisolated let traps: ReplicaTraps?
+    nonisolated let delay: ApplyDelay?
     private let maximumBytes: Int
+    private let failedCommand: FailedCommand
+
+    // MARK: The state
 
     // Exclusivity is not checked at run time: no access here overlaps another, and a state machine never sees its
     // Applier.
-    @exclusivity(unchecked) var machine: Machine
-    let builder: SnapshotBuilder?
+    @exclusivity(unchecked) private(set) var machine: Machine
+    /// What a restore must not take from the state machine.
+    private var localProperties = LocalProperties<Machine>()
     private var lastApplied: LogIndex = 0 { didSet { gate.noteApplied(lastApplied) } }
-    nonisolated let gate: ServingGate
     private(set) var lastAppliedID: LogID = .zero
     /// The configuration that was in force at `lastApplied`.
-    private(set) var configuration: (id: LogID, configuration: ClusterConfiguration)? {
+    private var configuration: (id: LogID, configuration: ClusterConfiguration)? {
         didSet {
-            applicationVersion = configuration?.configuration.policy.applicationVersion ?? 0
-            guard settings.environment.share != nil, Machine.execution == .worker, let configuration else { return }
-            traps?.takeTurn(as: settings.id, among: configuration.configuration)
+            applicationVersion = members?.policy.applicationVersion ?? 0
+            clusterVersion = members?.policy.version ?? .first
+            guard settings.environment.share != nil, Machine.execution == .worker, let members else { return }
+            traps?.takeTurn(as: settings.id, among: members)
         }
     }
-    private(set) var applicationVersion: UInt32 = 0
-    /// What a restore must not take from the state machine.
-    var localProperties = LocalProperties<Machine>()
+    private var applicationVersion: UInt32 = 0
+    private var clusterVersion = ClusterVersion.first
     private var clusterGenerationID: UInt64?
+    private var isOpen = false
+    private var isClosed = false
+    private(set) var failure: RaftError?
     /// The number of installed snapshots. A result that belongs to an earlier one is ignored.
     private var installs = 0
     private(set) var isInstalling = false
+
+    // MARK: Waiting work
+
+    @exclusivity(unchecked) private var incoming: [ApplierMessage] = []
     @exclusivity(unchecked) private var runs: Deque<CommittedRun> = []
+    @exclusivity(unchecked) private var outputs: [Machine.Output] = []
+    @exclusivity(unchecked) private var traced: [TracedEntry] = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
-    nonisolated let delay: ApplyDelay?
+    private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []
     /// Whether `delay` has been told that reads wait.
     private var isAwaited = false
     private var isLoading = false
-    let failedCommand: FailedCommand
-    nonisolated let traps: ReplicaTraps?
-    @exclusivity(unchecked) var trapped = TrappedEntries()
-    /// The last committed entry that the node has passed on.
-    var lastOrdered: LogIndex { runs.last?.through ?? lastApplied }
     /// How long this actor has applied commands since it last read its mailbox.
     private var applyTime = Duration.zero
     /// How long it may apply commands before it reads its mailbox again.
     private var maximumApplyTime = Duration.milliseconds(50)
-    var pace = ApplyPace()
+    private var pace = ApplyPace()
     /// Why the next entry or snapshot waits for room, and whether it is too early to try the entry again.
-    var shortage: RaftError?
-    var isPaused = false
+    private var shortage: RaftError?
+    private var isPaused = false
     /// Whether it has posted itself a message to continue with the waiting runs.
     private var hasPostedContinuation = false
-    private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []
-    private(set) var failure: RaftError?
-    private var isOpen = false
-    private(set) var isClosed = false
-    @exclusivity(unchecked) private var incoming: [ApplierMessage] = []
-    @exclusivity(unchecked) var outputs: [Machine.Output] = []
-    @exclusivity(unchecked) var traced: [TracedEntry] = []
 
-    let settings: Configuration
-    let logger: Logger?
-    private let digester: CodedDigester?
-    let codec: OutputCodec<Machine.Output>?
-    var sessions = SessionTable()
-    /// The last entry of the snapshot that the sessions came from, and whether it was restored when the node started.
-    var sessionsFrom: (index: LogIndex, isStart: Bool) = (0, true)
-    /// For each session, the last activity that was seen and when the periodic check first saw it.
-    var sweeps: [SessionID: (lastActive: LogIndex, since: Instant)] = [:]
-    nonisolated let counts = Locked(SessionCounts())
-    nonisolated let owners = Locked<[SessionID: String]>([:])
+    // MARK: The parts
 
+    private let sessions: AppliedSessions<Machine>
+    private nonisolated let publishedSessions: PublishedSessions
+    private nonisolated let forwardedWrites: ForwardedWrites<Machine>
+    @exclusivity(unchecked) private var trapped: TrappedEntries
+    private let digester: StateDigester
+    private let replayChecker: ReplayChecker?
+
+    /// - Parameter passedEntries: see ``TrappedEntries/init(skipped:passed:)``.
     init(
         machine: sending Machine, loop: any Loop, node: MessageQueue<Message>, reader: LogReader, maximumBytes: Int,
-        builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1), logger: Logger? = nil
+        builder: SnapshotBuilder? = nil, settings: Configuration = Configuration(id: 1),
+        passedEntries: [LogID: Set<String>] = [:], logger: Logger? = nil
     ) {
-        (self.settings, self.logger) = (settings, logger)
+        self.settings = settings
+        self.logger = logger
         let gate = ServingGate(of: settings.id)
+        self.gate = gate
         traps = settings.environment.traps.map { ReplicaTraps($0, cluster: settings.cluster, node: node, gate: gate) }
         failedCommand = FailedCommand(
             marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
-        self.gate = gate
-        codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
+        publishedSessions = PublishedSessions()
+        sessions = AppliedSessions(settings, published: publishedSessions, failedCommand: failedCommand)
+        forwardedWrites = ForwardedWrites(settings, traps: traps)
+        trapped = TrappedEntries(skipped: settings.skippedEntries, passed: passedEntries)
+        digester = StateDigester(for: Machine.self, settings, builder: builder)
+        replayChecker = ReplayChecker(settings)
         self.builder = Machine.makesSnapshots ? builder : nil
-        let isCoded = Machine.self is any Codable.Type || Machine.self is any CodedStateWrapper.Type
-        digester = isCoded && settings.comparesCodableStates ? CodedDigester(settings, builder: builder) : nil
         self.machine = machine
         self.loop = loop
         self.node = node
@@ -109,10 +121,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         mailbox.setOwner(self)
     }
 
+    // MARK: For the node
+
     nonisolated func open(_ start: ApplierStart, _ done: @escaping @Sendable (Result<LogID?, RaftError>) -> Void) {
         mailbox.post(.open(start, done))
     }
     nonisolated var makesSnapshots: Bool { Machine.makesSnapshots }
+    nonisolated var snapshotStore: (any SnapshotStore)? { builder?.store }
     nonisolated func build(_ id: SnapshotID) { mailbox.post(.build(id)) }
     nonisolated func abortBuild() { builder?.abort() }
     nonisolated func stopBuilding() { builder?.stop() }
@@ -121,8 +136,15 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func apply(_ run: CommittedRun) {
         if run.calls.isEmpty, let delay { delay.order(run) } else { mailbox.post(.apply(run)) }
     }
-    nonisolated var sessionOwners: [SessionID: String] { owners.withLock { $0 } }
-    nonisolated var sessionCounts: SessionCounts { counts.withLock { $0 } }
+    nonisolated func proposal(
+        _ request: ForwardRequest, from standing: PeerStanding,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void,
+        _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+    ) throws(RaftError) -> Proposal {
+        try forwardedWrites.proposal(request, from: standing, admitting: admit, done)
+    }
+    nonisolated var sessionOwners: [SessionID: String] { publishedSessions.owners.withLock { $0 } }
+    nonisolated var sessionCounts: SessionCounts { publishedSessions.counts.withLock { $0 } }
     nonisolated func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void) {
         if !mailbox.post(.listSessions(done)) { done([]) }
     }
@@ -141,11 +163,42 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     nonisolated func add(to set: inout WorkingSet) {
         set.add(self, gate, failedCommand)
         onLoop {
+            set.add($0.sessions)
             set.add(storageOf: $0.runs)
             set.add(storageOf: $0.incoming)
         }
         mailbox.add(to: &set)
     }
+
+    // MARK: For the parts
+
+    var lastOrdered: LogIndex { runs.last?.through ?? lastApplied }
+    var members: ClusterConfiguration? { configuration?.configuration }
+    var isRunning: Bool { failure == nil && !isClosed }
+
+    nonisolated var events: ApplierEvents {
+        ApplierEvents(loop: loop) { [weak self] event in self?.onLoop { $0.receive(event) } }
+    }
+
+    func wake() { mailbox.post(.continueApplying) }
+
+    func applyFromLog(notBeyond last: LogIndex, mayWait: Bool) throws(RaftError) {
+        let first = lastAppliedID.index.next
+        let through = min(last, runEnd(from: first))
+        let batch = try reader.readNow(from: first, through: through, maximumBytes: settings.maximumApplyBytes)
+        apply([batch], calls: [], mayWait: mayWait)
+        if let failure { throw failure }
+    }
+
+    private func receive(_ event: ApplierEvents.Event) {
+        switch event {
+        case .trap(let event):
+            do { try trapped.receive(event, in: self) } catch { fail(error) }
+        case .replayMarkIsDue: replayChecker?.markRegularly(in: self)
+        }
+    }
+
+    // MARK: The mailbox
 
     nonisolated func activate() {
         loop.checkActivation()
@@ -172,8 +225,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .apply(let run):
                 if isClosed || failure != nil {
                     failCallers(of: run)
-                } else if trapped.wait != nil, run.entries == nil, let last = runs.last, last.entries == nil, !isLoading
-                {
+                } else if trapped.isWaiting, run.entries == nil, let last = runs.last, last.entries == nil, !isLoading {
                     runs[runs.count - 1].through = run.through
                     runs[runs.count - 1].calls += run.calls
                 } else {
@@ -189,8 +241,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             case .listSessions(let done): waitingLists.append((lastOrdered, done))
             case .continueApplying: hasPostedContinuation = false
             case .retryRun: isPaused = false
-            case .digestState: if failure == nil, isOpen, !isClosed { digest() }
-            case .sweepSessions: if failure == nil, isOpen, !isClosed { sweep() }
+            case .digestState: if isOpen, isRunning { digester.digest(in: self) }
+            case .sweepSessions: if isOpen, isRunning { sessions.sweep(in: self) }
             case .close(let done): end(done)
             }
             applyAll()
@@ -218,9 +270,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
-            try beginTraps(isStart: true)
-            try checkReplayAndMark(start)
-            digest()
+            try trapped.begin(isStart: true, in: self)
+            try replayChecker?.begin(start, firstTrap: trapped.nextIndex, in: self)
+            digester.digest(in: self)
             settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
@@ -243,7 +295,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             // A recorded witness gets no commands, so what it has applied before is out of date.
             let isEmpty = settings.environment.isWitness && configuration.configuration.isWitness(settings.id)
             let version = configuration.configuration.policy.applicationVersion
-            let (form, known) = (settings.environment.dataForm, configuration.configuration.policy.version)
+            let form = settings.environment.dataForm
+            let known = clusterVersion
             // A state with objects is encoded at once.
             func take() throws -> StateSnapshot {
                 try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
@@ -255,7 +308,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                     try form.using({ known }, { try state.write(to: sink) })
                 }
             }
-            let sessions = isEmpty ? SessionTable() : sessions
+            let sessions = isEmpty ? SessionTable() : sessions.table
             builder.build(
                 id, of: view, sessions: sessions, through: lastAppliedID, configuration: configuration.configuration,
                 configurationID: configuration.id, clusterGenerationID: clusterGenerationID, node)
@@ -285,8 +338,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     private func restore(_ manifest: SnapshotManifest, _ result: Result<any SnapshotReader, RaftError>) {
         guard failure == nil, !isClosed else { return }
-        let isCodedRepair = gate.isOutvoted && digester != nil && ownDigest == nil
-        let outvoted = isCodedRepair ? outvotedState(after: manifest.last) : nil
+        let repair = digester.beginRepair(through: manifest.last, in: self)
         guard failure == nil else { return }
         do {
             var contents = SnapshotContents(try result.get())
@@ -304,19 +356,29 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         lastAppliedID = manifest.last
         configuration = (manifest.configurationID, manifest.configuration)
         clusterGenerationID = manifest.bootstrap ?? clusterGenerationID
-        do { try beginTraps(isStart: false) } catch { return fail(error) }
-        if isCodedRepair { digester?.forgetState() } else { digest() }
+        do { try trapped.begin(isStart: false, in: self) } catch { return fail(error) }
+        digester.stateWasReplaced(by: repair, in: self)
         settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
-        markState(isReplaced: true)
+        replayChecker?.markState(isReplaced: true, in: self)
         node.post(.snapshotInstalled(manifest))
-        if isCodedRepair { digest(isUrgent: true) }
-        if let outvoted { logDifference(from: outvoted) }
+        if let repair { digester.finish(repair, in: self) }
     }
+
+    /// Restores a snapshot, which has the sessions before the state machine's state.
+    private func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
+        contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
+        let table = try contents.takeSessions()
+        try traps.runOnState(.restoringState) { try machine.restore(&contents, through: last, sessions: table.records) }
+        localProperties.restore(&machine)
+        sessions.restore(table, through: last.index, isStart: isStart)
+    }
+
+    // MARK: Applying
 
     private func applyAll() {
         while failure == nil, !isLoading, !isInstalling, !isClosed, !isPaused, let run = runs.first {
             guard applyTime < maximumApplyTime else { return continueLater() }
-            if trapped.wait != nil || !trapped.ahead.isEmpty, waits(before: run.first) { return }
+            if trapped.hasUndecided, trapped.waits(before: run.first, in: self) { return }
             guard let entries = run.entries else {
                 isLoading = true
                 reader.read(from: run.first, through: run.through, maximumBytes: maximumBytes) {
@@ -339,7 +401,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     /// The last entry of a run that begins at `first`. Limited by the apply pace, and by the next entry after which
     /// members compare their states.
-    func runEnd(from first: LogIndex) -> LogIndex {
+    private func runEnd(from first: LogIndex) -> LogIndex {
         if settings.environment.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
@@ -351,18 +413,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         guard !hasPostedContinuation else { return }
         hasPostedContinuation = true
         mailbox.post(.continueApplying)
-    }
-
-    private var ownDigest: UInt64? { try? traps.runOnState(.digestingState) { machine.stateDigest } }
-
-    private func digest(isUrgent: Bool = false) {
-        guard let value = ownDigest else {
-            digester?.digest(machine, after: lastApplied, now: loop.now, isUrgent: isUrgent, traps) { [node] in
-                node.post(.digested($0))
-            }
-            return
-        }
-        node.post(.digested(StateDigest(index: lastApplied, value: value)))
     }
 
     /// Handles entries of the first waiting run that were read from disk.
@@ -388,15 +438,16 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
-    func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)], mayWait: Bool = true) {
-        let kept = settings.skippedEntries.isEmpty ? (given, all) : leaveOut(given, all)
-        let (entries, calls) = trapped.passed.isEmpty ? kept : passOver(kept.0, kept.1)
+    private func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)], mayWait: Bool = true) {
+        var entries = given
+        var calls = all
+        if !settings.skippedEntries.isEmpty || trapped.hasPassed { filter(&entries, &calls) }
         guard let first = entries.first, first.firstIndex == lastApplied.next else {
             fail(
                 RaftError(
                     .invariantViolated,
                     "entries after \(lastApplied) arrived out of order; this is a bug, please report it"))
-            for (_, call) in calls { call.fail(unknown) }
+            for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
             return
         }
         // Wake the callers of the previous run: they need not wait for this one.
@@ -409,12 +460,16 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         let isTimed = Machine.execution == .worker || through.index.distance(above: first.firstIndex) >= 16
         let began = isTimed || !traced.isEmpty ? loop.now : .zero
         do {
-            if let traps, try !readNotes(in: entries, traps, mayWait: mayWait) {
+            if let traps, try !trapped.readNotes(in: entries, after: lastApplied, traps, mayWait: mayWait) {
                 return runs.prepend(
                     CommittedRun(first: first.firstIndex, through: through.index, entries: given, calls: all))
             }
-            run = try naming(entries) {
-                if entries.contains(where: \.mayHoldSessions) { return try applyWithSessions(entries) }
+            run = try traps.applying(entries, to: Machine.self, progress: failedCommand) {
+                if entries.contains(where: \.mayHoldSessions) {
+                    return try sessions.apply(
+                        entries, to: &machine, into: &outputs, applicationVersion: applicationVersion,
+                        clusterVersion: clusterVersion)
+                }
                 try machine.apply(
                     CommandBatch<Machine.Command>(
                         entries, applying: [], failure: failedCommand, version: applicationVersion), into: &outputs)
@@ -426,7 +481,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             do { try postpone(run, reason) } catch { fail(error) }
             return
         } catch {
-            for (_, call) in calls { call.fail(unknown) }
+            for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
             fail(RaftError(.stateMachine, reason(error, first.firstIndex, through.index)))
             return
         }
@@ -440,13 +495,18 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         traps?.noteApplied(through: through.index)
         lastApplied = through.index
         lastAppliedID = through
-        if through.index.rawValue % StateDigest.spacing == 0 { digest() }
+        if through.index.rawValue % StateDigest.spacing == 0 { digester.digest(in: self) }
         noteConfigurations(entries)
         if settings.environment.applyObserver != nil { showToObserver(entries) }
         guard !calls.isEmpty || run != nil else { return }
         WakeupBatch.begin()
-        if let run { resume(calls, entries, run) } else { resume(calls, entries) }
+        if let run { sessions.resume(calls, entries, run, outputs: outputs) } else { resume(calls, entries) }
         calls.last?.call.endRun()
+    }
+
+    @inline(never)
+    private func showToObserver(_ entries: [EntryBatch]) {
+        settings.environment.applyObserver?.applied(CommandBatch(entries), to: machine, output: outputs.first, settings)
     }
 
     /// Remembers the configuration in force at the last applied entry, because a snapshot carries it.
@@ -465,11 +525,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
+    // MARK: Reads
+
     private func serveReads() {
         if !waitingLists.isEmpty {
             let due = waitingLists.filter { failure != nil || isClosed || $0.index <= lastApplied }
             waitingLists.removeAll { failure != nil || isClosed || $0.index <= lastApplied }
-            for (_, done) in due { done(sessions.summaries) }
+            for (_, done) in due { done(sessions.table.summaries) }
         }
         guard !waitingReads.isEmpty else { return }
         var later: [(index: LogIndex, calls: [PendingCall])] = []
@@ -491,7 +553,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             } else if let shortage {
                 // This code sends clients to another member.
                 for call in calls { call.fail(RaftError(.stopped, "\(shortage.message); ask another node")) }
-            } else if trapped.wait != nil, let text = traps?.wait.withLock({ $0 }) {
+            } else if trapped.isWaiting, let text = traps?.wait.withLock({ $0 }) {
                 for call in calls { call.fail(RaftError(.unavailable, text)) }
             } else {
                 later.append((index, calls))
@@ -500,18 +562,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         waitingReads = later
     }
 
-    nonisolated var unknown: RaftError {
-        RaftError(
-            .outcomeUnknown,
-            "the node stopped before it applied the command; it is committed, so other members may apply it",
-            outcome: .unknown)
-    }
+    // MARK: Stopping
 
     private nonisolated func failCallers(of run: CommittedRun, _ error: RaftError? = nil) {
-        for (_, call) in run.calls { call.fail(error ?? unknown) }
+        for (_, call) in run.calls { call.fail(error ?? .stoppedBeforeApplying) }
     }
 
-    func fail(_ error: RaftError) {
+    private func fail(_ error: RaftError) {
         guard failure == nil else { return }
         failure = error
         for run in runs { failCallers(of: run) }
@@ -526,7 +583,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         applyTime = .zero
         maximumApplyTime = .seconds(1)
         applyAll()
-        if isOpen { markState() }
+        if isOpen { replayChecker?.markState(in: self) }
         isClosed = true
         for run in runs { failCallers(of: run) }
         runs.removeAll()
@@ -564,7 +621,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     /// Opens the state machine. If its state is lost, or too old for the log, restores the newest snapshot that it can. An
     /// older snapshot is used if the log continues from it.
-    func opened(_ start: ApplierStart) throws(RaftError) -> LogID? {
+    private func opened(_ start: ApplierStart) throws(RaftError) -> LogID? {
         do { try machine.open(logEnd: start.logEnd) } catch {
             throw RaftError(.stateMachine, "the state machine could not be opened: \(error)")
         }
@@ -576,7 +633,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                 .stateMachine, "the state machine has applied entry \(applied), but the log ends at \(start.logEnd)")
         }
         if let applied, applied.index >= start.purged.index {
-            try openSessions()
+            try sessions.load(from: &machine)
             return applied
         }
         if start.purged == .zero, start.snapshots.isEmpty { return applied }
@@ -624,7 +681,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     /// Passes each output to the caller who proposed the command. Outputs are in the order of the commands; entries
     /// that are not commands have none.
-    func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
+    private func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
         var next = 0
         var position = 0
         for batch in entries {
@@ -641,7 +698,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
                         count = unsafeDowncast(call, to: TypedCall<Machine.Output>.self)
                             .succeed(from: outputs, at: position, maximumCount: most)
                     } else {
-                        call.fail(unknown)
+                        call.fail(.stoppedBeforeApplying)
                     }
                     next += count
                 }
@@ -654,9 +711,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     // MARK: Room
 
     /// Prepares another attempt at a run: at a shorter one, which frees more as it goes, or else after a pause.
-    func postpone(_ run: CommittedRun, _ reason: RunPostponed) throws(RaftError) {
+    private func postpone(_ run: CommittedRun, _ reason: RunPostponed) throws(RaftError) {
         // The table has taken the run's entries already.
-        try openSessions()
+        try sessions.load(from: &machine)
         switch reason {
         case .tooLong(let end): pace.shorten(to: end.distance(above: run.first))
         case .noRoom(let error):
@@ -667,7 +724,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         }
     }
 
-    func awaitRoom(for subject: String, _ error: RaftError, _ pause: Duration, then message: ApplierMessage) {
+    private func awaitRoom(for subject: String, _ error: RaftError, _ pause: Duration, then message: ApplierMessage) {
         if shortage == nil {
             shortage = RaftError(.outOfSpace, "\(subject) waits for room to be applied: \(error.message)")
             node.post(.stateRoom(.shortage(shortage)))
@@ -675,8 +732,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
         loop.after(pause, Block { [mailbox] in mailbox.post(message) })
     }
 
-    func endShortage() {
-        (shortage, isPaused) = (nil, false)
+    private func endShortage() {
+        shortage = nil
+        isPaused = false
         node.post(.stateRoom(.shortage(nil)))
     }
 
@@ -684,7 +742,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
 
     /// Describes why the state machine stopped. If one command caused it, includes the id of its entry, which an
     /// operator may need to skip it.
-    func reason(_ error: any Error, _ first: LogIndex, _ last: LogIndex) -> String {
+    private func reason(_ error: any Error, _ first: LogIndex, _ last: LogIndex) -> String {
         guard let id = failedCommand.id else {
             return "the state machine failed while it applied entries \(first) to \(last): \(error)"
         }
@@ -693,27 +751,20 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
             "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
     }
 
-    /// Removes the entries that an operator has ordered to skip, and fails the calls that wait for them.
-    func leaveOut(
-        _ entries: [EntryBatch], _ calls: [(index: LogIndex, call: PendingCall)]
-    ) -> ([EntryBatch], [(index: LogIndex, call: PendingCall)]) {
-        var left: Set<LogIndex> = []
-        let replaced = Machine.Command.self as? any ReplacedWhenSkipped.Type
-        let entries = entries.map { batch in
-            batch.leavingOut(settings.skippedEntries, &left) { replaced?.replacement(forSkipped: $0, timers: []) }
-        }
-        guard !left.isEmpty else { return (entries, calls) }
-        let error = RaftError(
-            .stateMachine, "this node skips the command's entry (skippedEntries)", outcome: .unknown
-        )
-        for (index, call) in calls where left.contains(index) { call.fail(error) }
-        return (entries, calls.filter { !left.contains($0.index) })
+    /// Leaves out the entries that are skipped or passed over, and fails their callers.
+    @inline(never)
+    private func filter(_ entries: inout [EntryBatch], _ calls: inout [(index: LogIndex, call: PendingCall)]) {
+        var run = FilteredRun(entries, calls: calls, hooks: Machine.Command.commandHooks)
+        if !settings.skippedEntries.isEmpty { run.skip(settings.skippedEntries) }
+        trapped.passOver(in: &run)
+        entries = run.entries
+        calls = run.calls
     }
 
     // MARK: Traces
 
     /// Reports the traced entries among those that were just applied. Older ones came with a snapshot instead.
-    func noteTraced(_ applied: ClosedRange<LogIndex>, since began: Instant) {
+    private func noteTraced(_ applied: ClosedRange<LogIndex>, since began: Instant) {
         let now = loop.now
         for entry in traced where applied.contains(entry.index) {
             var step = TracedStep(
@@ -725,40 +776,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol {
     }
 }
 
-extension SnapshotStore {
-    /// Reads all of a snapshot, and sets it aside if it is damaged.
-    ///
-    /// - Throws: ``RaftError/Code/corrupt`` for damage, and another code if the snapshot could not be read this time.
-    func verifiedReader(of manifest: SnapshotManifest) throws(RaftError) -> any SnapshotReader {
-        do {
-            let reader = try reader(of: manifest.id)
-            try reader.verify()
-            return reader
-        } catch let error as RaftError where error.code == .corrupt {
-            try? setAside(manifest.id)
-            throw RaftError(.corrupt, "\(manifest) is damaged and was renamed: \(error.message)")
-        } catch {
-            throw RaftError(.storage, "\(manifest) could not be read: \(error)")
-        }
+extension RaftError {
+    /// The answer to the caller of a committed entry that has no result on this node.
+    static var stoppedBeforeApplying: RaftError {
+        RaftError(
+            .outcomeUnknown,
+            "the node stopped before it applied the command; it is committed, so other members may apply it",
+            outcome: .unknown)
     }
-}
-
-// A committed entry that finds no room on the disk waits for it.
-
-/// Thrown by a state machine that has applied nothing of a run, and is exactly as it was before. It must keep its sessions
-/// (``SessionSupport/kept``), or have none.
-package enum RunPostponed: Error {
-    /// The run needs too much at once. It should end before this entry, which is not its first.
-    case tooLong(upTo: LogIndex)
-    case noRoom(RaftError)
-}
-
-// Names the entry at which the state machine stops, and skips entries on an operator's order.
-
-/// A command that its leader would only propose again if it were left out.
-package protocol ReplacedWhenSkipped: SendableMetatype {
-    /// Returns the command to apply in place of a skipped one; nil for none.
-    ///
-    /// - Parameter timers: the ``TrapSubject/key`` of those that have trapped in it; empty if they are not known.
-    static func replacement(forSkipped payload: [UInt8], timers: Set<String>) -> [UInt8]?
 }

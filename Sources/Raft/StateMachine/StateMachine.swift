@@ -25,6 +25,10 @@ public protocol ReplicatedCommand: Sendable {
     /// For the commands of this library. Leave it nil.
     @_documentation(visibility: internal)
     var requiredFeature: CommandFeature? { get }
+
+    /// For the commands of this library. Leave it nil.
+    @_documentation(visibility: internal)
+    static var commandHooks: CommandHooks? { get }
 }
 
 extension ReplicatedCommand {
@@ -32,6 +36,8 @@ extension ReplicatedCommand {
     public var requiredVersion: UInt32 { 0 }
     @_documentation(visibility: internal)
     public var requiredFeature: CommandFeature? { nil }
+    @_documentation(visibility: internal)
+    public static var commandHooks: CommandHooks? { nil }
 }
 
 /// A deterministic state machine. Every node applies the same commands to it in the same order.
@@ -149,6 +155,10 @@ public protocol StateMachine: SendableMetatype {
     /// Called once, after the last `apply`. It is also called if the node stops because a command could not be decoded,
     /// but not after any other error of `apply`.
     mutating func close() throws
+
+    /// For the state machines of this library. Leave it nil.
+    @_documentation(visibility: internal)
+    static var machineHooks: MachineHooks<Self>? { get }
 }
 
 /// How a state machine supports client sessions. In a session, a command that is sent again is applied only once.
@@ -179,6 +189,8 @@ extension StateMachine {
     public var stateDigest: UInt64? { nil }
     public mutating func close() throws {}
     public func localProperties() -> LocalProperties<Self> { LocalProperties() }
+    @_documentation(visibility: internal)
+    public static var machineHooks: MachineHooks<Self>? { nil }
     public static var makesSnapshots: Bool { false }
     public mutating func snapshot() throws -> StateSnapshot {
         throw RaftError(.snapshotFailed, "\(Self.self) makes no snapshots")

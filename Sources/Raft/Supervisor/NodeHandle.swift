@@ -1,5 +1,5 @@
 /// The parts of a node that other threads can use: its mailbox, its handshake with peers, and its status.
-final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
+final class NodeHandle: PeerReceiver, Sendable {
     private struct Published: Sendable {
         var hello: Hello
         var configuration: ClusterConfiguration?
@@ -369,14 +369,16 @@ final class NodeHandle: PeerReceiver, KnowsMembers, Sendable {
     }
 }
 
-extension NodeHandle: RejoinAuthority {
+extension NodeHandle {
+    var peerHooks: PeerHooks? {
+        PeerHooks(standing: standing(of:), takesBack: takesBack, generation: { self.generation }, meet: meet(_:of:))
+    }
+
     func takesBack(_ peer: NodeID, token: UInt64) -> Bool {
         _ = mailbox.offer(.rejoinQuestion(peer, token: token), headroom: Self.peerHeadroom)
         return published.withLock { $0.status.takenBack.contains(token) }
     }
-}
 
-extension NodeHandle: SuccessionReceiver {
     var generation: ClusterGeneration {
         let (id, configuration) = published.withLock { ($0.hello.bootstrap, $0.configuration) }
         return configuration?.generation(id: id ?? 0) ?? ClusterGeneration(id: id ?? 0)

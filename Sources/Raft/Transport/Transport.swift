@@ -117,18 +117,16 @@ public protocol PeerReceiver: AnyObject, Sendable {
     /// Reports that a connection from `peer` has ended abnormally, as when its process was killed. Called on any
     /// thread. A transport that cannot detect this need not call it; see ``Transport/probe(_:at:refused:)``.
     func connectionBroke(from peer: NodeID)
+
+    /// For the nodes of this library. Leave it nil.
+    @_documentation(visibility: internal)
+    var peerHooks: PeerHooks? { get }
 }
 
 extension PeerReceiver {
     public func connectionBroke(from peer: NodeID) {}
-}
-
-/// A node that members with damaged data ask before they set it aside. Such a member runs no node, so it asks when its
-/// leader calls.
-package protocol RejoinAuthority: PeerReceiver {
-    /// Whether this node leads, has committed an entry since it first got this token, and can take the member's vote away.
-    /// Called on any thread, again and again.
-    func takesBack(_ peer: NodeID, token: UInt64) -> Bool
+    @_documentation(visibility: internal)
+    public var peerHooks: PeerHooks? { nil }
 }
 
 /// Sends a reply to the sender of one request.

@@ -46,11 +46,11 @@ package final class ReplicaTraps: @unchecked Sendable {
         return ledger.hold(of: subject(), in: cluster, familyLimit: familyLimit, ignoresHangs: ignoresHangs)?.refusal
     }
 
-    package func refusal(of bytes: ArraySlice<UInt8>, _ command: (some Any).Type, ignoresHangs: Bool = false)
-        -> RaftError?
-    {
+    package func refusal<Machine: StateMachine>(
+        of bytes: ArraySlice<UInt8>, for _: Machine.Type, ignoresHangs: Bool = false
+    ) -> RaftError? {
         guard ledger.isHolding else { return nil }
-        let subject = TrapSubject(bytes, of: command)
+        let subject = TrapSubject(bytes, of: Machine.Command.self)
         return subject.activity == .command ? refusal(of: subject, ignoresHangs: ignoresHangs) : nil
     }
 

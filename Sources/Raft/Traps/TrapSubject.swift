@@ -32,12 +32,18 @@ package struct TrapSubject: Hashable, Sendable {
     }
 
     /// Names an encoded command without running the program's code.
-    package init<Command>(_ bytes: ArraySlice<UInt8>, of _: Command.Type) {
+    package init<Command: ReplicatedCommand>(_ bytes: ArraySlice<UInt8>, of _: Command.Type) {
         self =
-            (Command.self as? any NamedCommand.Type)?.subject(of: bytes)
+            Command.commandHooks?.subject(bytes)
             ?? TrapSubject(
                 .command, key: String(StableHash.fnv(bytes), radix: 16),
                 text: "a \(Command.self) of \(bytes.count) bytes")
+    }
+
+    /// Names the command of an entry in the same way.
+    init(_ entry: Entry, of command: (some ReplicatedCommand).Type) {
+        let headerSize = entry.kind == .sessionCommand ? SessionRequest.headerSize : 0
+        self.init(entry.payload.dropFirst(headerSize), of: command)
     }
 
     func isSame(_ other: TrapSubject) -> Bool { (activity, key, family) == (other.activity, other.key, other.family) }
@@ -77,12 +83,6 @@ package struct TrapSubject: Hashable, Sendable {
     package static func migration(to version: UInt32) -> TrapSubject {
         TrapSubject(.state, key: applyingRun.key, text: "the migration to version \(version)")
     }
-}
-
-/// A command whose bytes say what it is for.
-package protocol NamedCommand: SendableMetatype {
-    /// Must not decode anything of the program, because that may be what traps.
-    static func subject(of bytes: ArraySlice<UInt8>) -> TrapSubject?
 }
 
 extension [UInt8] {

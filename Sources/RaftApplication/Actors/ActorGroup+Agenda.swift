@@ -64,9 +64,7 @@ extension ActorGroup.Timer {
     }
 }
 
-extension ActorGroup.Effect: WrappedEffect {
-    var ownEffect: any Encodable { value }
-
+extension ActorGroup.Effect {
     /// Reads `{kind: {id, value}}`.
     public init(from decoder: any Decoder) throws {
         let (type, fields) = try decoder.fields(of: Service.self)

@@ -102,8 +102,11 @@ extension ActorGroup {
     }
 }
 
-extension ActorGroup.Command: NamedCommand {
-    package static func subject(of bytes: ArraySlice<UInt8>) -> TrapSubject? {
+extension ActorGroup.Command {
+    @_documentation(visibility: internal)
+    public static var commandHooks: CommandHooks? { CommandHooks(subject: subject(of:), replacement: { _, _ in nil }) }
+
+    private static func subject(of bytes: ArraySlice<UInt8>) -> TrapSubject? {
         var reader = ByteReader(bytes.dropFirst(), of: "message to an actor")
         guard let kind = try? Head.text(from: &reader), let id = try? Head.text(from: &reader),
             let name = try? Head.text(from: &reader)
@@ -113,8 +116,11 @@ extension ActorGroup.Command: NamedCommand {
     }
 }
 
-extension ActorGroup.Output: ProgramValue {
-    package var programValue: any Sendable {
+extension ActorGroup.Output {
+    @_documentation(visibility: internal)
+    public var outputHooks: OutputHooks? { OutputHooks(programValue: programValue) }
+
+    private var programValue: any Sendable {
         switch content {
         case .nothing: ()
         case .value(let value): value

@@ -142,9 +142,15 @@ extension ActorGroup: Encodable {
     }
 }
 
-extension ActorGroup: CodedStateWrapper {
+extension ActorGroup {
+    @_documentation(visibility: internal)
+    public static var machineHooks: MachineHooks<Self>? {
+        MachineHooks(
+            codedState: { $0.codedState }, programState: { $0 }, forEachAddedField: { _, _ in }, shownCommand: { $0 })
+    }
+
     /// The tables look like objects and hide their types, but are values. So this begins with the description of a plain value.
-    package var codedState: CodedState? {
+    private var codedState: CodedState? {
         guard var state = CodedState.of(PlainValue()) else { return nil }
         state.value = self
         for type in catalog.kinds.flatMap({ $0.type.storedTypes }) { state.include(type) }

@@ -1,6 +1,11 @@
-/// What a node needs of an application that holds actors. Only ``ActorGroup`` can make one.
+/// What a node needs of an application that holds actors.
+///
+/// As in `MachineHooks`, no part has a default, and a program cannot create this value.
 @_documentation(visibility: internal)
 public struct ActorHooks<Machine: Application>: Sendable {
+    let kinds: @Sendable () -> [any ReplicatedActor.Type]
+    let timer: @Sendable (Machine.Timer) -> ActorValue
+    let effect: @Sendable (Machine.Effect) -> ActorValue
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
@@ -14,10 +19,20 @@ public struct ActorHooks<Machine: Application>: Sendable {
             @Sendable () throws -> [UInt8]
 }
 
+/// A timer or an effect as the program has made it, with the actor that it belongs to.
+struct ActorValue {
+    let kind: String
+    let id: String
+    let value: any Encodable
+}
+
 extension ActorGroup {
     @_documentation(visibility: internal)
     public static var actorHooks: ActorHooks<Self>? {
         ActorHooks(
+            kinds: { Service.actors },
+            timer: { ActorValue(kind: $0.kind, id: $0.id.text, value: $0.value) },
+            effect: { ActorValue(kind: $0.kind, id: $0.id, value: $0.value) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             receive: { try $0.receive($1, on: $2, in: &$3) },

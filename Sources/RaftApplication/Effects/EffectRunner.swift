@@ -18,16 +18,16 @@ package struct EffectRunner: Sendable {
         threads = EffectThreadTable(threadCount: min(maximumConcurrent, 16))
     }
 
-    package func performer<Effect: Sendable>(
-        on node: RaftNode<some StateMachine>,
-        _ perform: @escaping @Sendable (Effect, EffectID, EffectAttempt) async throws -> Void
-    ) -> EffectPerformer<Effect> {
+    package func performer<Machine: Application>(
+        on node: RaftNode<HostedApplication<Machine>>,
+        _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    ) -> EffectPerformer<Machine.Effect> {
         EffectPerformer(maximumConcurrent: maximumConcurrent, timeout: timeout) {
             [weak node] effect, id, which, ended in
             guard let node else { return ended(CancellationError()) }
-            let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id) }
-            if let refusal = node.traps?.refusal(of: subject(), about: effect)
-                ?? node.traps?.refusal(of: TrapSubject(limitsOf: effect, id), about: effect)
+            let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id, of: Machine.self) }
+            if let refusal = node.traps?.refusal(ofEffect: subject(), in: Machine.self)
+                ?? node.traps?.refusal(ofEffect: TrapSubject(limitsOf: effect, id, of: Machine.self), in: Machine.self)
             {
                 return ended(refusal)
             }

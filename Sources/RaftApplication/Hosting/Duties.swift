@@ -201,7 +201,7 @@ final class Duties<Machine: Application>: Sendable {
                 report.isEmpty
                 ? nil
                 : try? traps.runOnState(.savingState) {
-                    context.effects.report(report, through: context.entry.index)
+                    context.effects.report(report, through: context.entry.index, of: Machine.self)
                 }
             propose(report, noted: noted ?? report, in: term)
         }
@@ -221,8 +221,8 @@ final class Duties<Machine: Application>: Sendable {
     }
 
     private static func limits(of effect: Machine.Effect, _ id: EffectID, _ traps: ReplicaTraps?) -> EffectLimits {
-        let subject: @Sendable () -> TrapSubject = { TrapSubject(limitsOf: effect, id) }
-        guard traps?.refusal(of: subject(), about: effect) == nil else { return EffectLimits(queue: "(held)") }
+        let subject: @Sendable () -> TrapSubject = { TrapSubject(limitsOf: effect, id, of: Machine.self) }
+        guard traps?.refusal(ofEffect: subject(), in: Machine.self) == nil else { return EffectLimits(queue: "(held)") }
         return traps.run(subject) { Machine.limits(of: effect) }
     }
 

@@ -84,7 +84,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             context.begin(id, at: time, for: nil)
             if let effect = context.effects[effectID] {
                 context.effects.remove(effectID)
-                part { TrapSubject(givingUp: effect, effectID) }
+                part { TrapSubject(givingUp: effect, effectID, of: Machine.self) }
                 defer { part(nil) }
                 try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
             }
@@ -102,12 +102,12 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             return HostedOutput(content: acknowledgement.map { .acknowledgement($0) } ?? .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
-            context.effects.finish(done)
+            context.effects.finish(done, of: Machine.self)
             // A timer that is set now waits for the next entry, so none can keep this one from ending.
             let mark = context.timers.mark
             for _ in 0..<Self.maximumTimersPerEntry {
                 guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
-                part { TrapSubject(timer: timer) }
+                part { TrapSubject(timer: timer, of: Machine.self) }
                 defer { part(nil) }
                 do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
             }
@@ -168,7 +168,14 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     }
 }
 
-extension HostedApplication: CodedStateWrapper {
+extension HostedApplication {
+    @_documentation(visibility: internal)
+    public static var machineHooks: MachineHooks<Self>? {
+        MachineHooks(
+            codedState: { $0.codedState }, programState: { $0.application },
+            forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue })
+    }
+
     /// The timers are sorted only when it is encoded, which may be on another thread.
     private struct Whole: Encodable {
         enum CodingKeys: CodingKey { case state, time, timers, effects, messages, keys }
@@ -186,7 +193,7 @@ extension HostedApplication: CodedStateWrapper {
         }
     }
 
-    package var codedState: CodedState? {
+    private var codedState: CodedState? {
         guard var state = CodedState.of(application) else { return nil }
         state.value = Whole(state: state.value, context: context)
         state.include(TimerTable<Machine.Timer>.Record.self)
@@ -195,13 +202,13 @@ extension HostedApplication: CodedStateWrapper {
     }
 }
 
-/// Wraps a program's own command or output, which a failed test shows instead.
-package protocol ProgramValue {
-    var programValue: any Sendable { get }
-}
+extension HostedCommand {
+    @_documentation(visibility: internal)
+    public static var commandHooks: CommandHooks? {
+        CommandHooks(subject: subject(of:), replacement: replacement(forSkipped:timers:))
+    }
 
-extension HostedCommand: ProgramValue {
-    package var programValue: any Sendable {
+    fileprivate var programValue: any Sendable {
         switch content {
         case .bare(let command), .command(let command, _, _): command
         case .messages(_, let entry): entry.text
@@ -210,10 +217,13 @@ extension HostedCommand: ProgramValue {
     }
 }
 
-extension HostedOutput: ProgramValue {
-    package var programValue: any Sendable {
+extension HostedOutput {
+    @_documentation(visibility: internal)
+    public var outputHooks: OutputHooks? { OutputHooks(programValue: programValue) }
+
+    private var programValue: any Sendable {
         switch content {
-        case .bare(let output), .output(let output, _): (output as? any ProgramValue)?.programValue ?? output
+        case .bare(let output), .output(let output, _): output.outputHooks?.programValue ?? output
         default: ()
         }
     }

@@ -33,12 +33,20 @@ package struct ReleaseOutline: @unchecked Sendable {
     private var isOfActors = false
 
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    package init<Machine: StateMachine>(of _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
+    package init<Machine: StateMachine>(machine _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
         record = Record(version: version, build: build)
-        if let outlined = Machine.self as? any Outlined.Type {
-            outlined.outline(initial, in: &self)
+        add(machine: initial, migrations: [])
+    }
+
+    /// The same for an application, or for the actors that it holds.
+    package init<Machine: Application>(application _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
+        record = Record(version: version, build: build)
+        if let hooks = Machine.actorHooks {
+            for kind in hooks.kinds() { add(actor: kind) }
         } else {
-            add(machine: initial, migrations: [])
+            add(machine: initial, migrations: Machine.migrations)
+            add(Machine.Timer.self, as: "the timer")
+            add(Machine.Effect.self, as: "the effect")
         }
     }
 
@@ -48,7 +56,7 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     private static let machine = "the state"
 
-    fileprivate mutating func add<Machine: StateMachine>(machine: Machine?, migrations: [StateMigration<Machine>]) {
+    private mutating func add<Machine: StateMachine>(machine: Machine?, migrations: [StateMigration<Machine>]) {
         add(Machine.Command.self, as: "the command")
         add(migrations, as: Self.machine)
         guard Machine.sessions != .kept, Machine.makesSnapshots else { return }
@@ -61,7 +69,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         record.flaws[Self.machine] = "the initial state cannot be saved and read back: \(fault)"
     }
 
-    fileprivate mutating func add<Target: ReplicatedActor>(actor _: Target.Type) {
+    private mutating func add<Target: ReplicatedActor>(actor _: Target.Type) {
         let subject = "the state of \(Target.kind)"
         isOfActors = true
         add(Target.self, as: subject)
@@ -78,7 +86,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
     }
 
-    fileprivate mutating func add(_ type: Any.Type, as subject: String) {
+    private mutating func add(_ type: Any.Type, as subject: String) {
         guard let coded = type as? any Codable.Type, type != Never.self else { return }
         (types[subject], record.shapes[subject]) = (coded, StoredShape(of: type))
     }
@@ -175,26 +183,6 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     private static func record(_ bytes: [UInt8]) -> Record? {
         try? CodedValue.message(Record.self, from: bytes, isStrict: false)
-    }
-}
-
-/// A state machine of this library that holds a program's types.
-private protocol Outlined {
-    static func outline(_ initial: Any?, in outline: inout ReleaseOutline)
-}
-
-extension HostedApplication: Outlined {
-    fileprivate static func outline(_ initial: Any?, in outline: inout ReleaseOutline) {
-        if let outlined = Machine.self as? any Outlined.Type { return outlined.outline(nil, in: &outline) }
-        outline.add(machine: (initial as? Self)?.application, migrations: Machine.migrations)
-        outline.add(Machine.Timer.self, as: "the timer")
-        outline.add(Machine.Effect.self, as: "the effect")
-    }
-}
-
-extension ActorGroup: Outlined {
-    fileprivate static func outline(_ initial: Any?, in outline: inout ReleaseOutline) {
-        for kind in Service.actors { outline.add(actor: kind) }
     }
 }
 

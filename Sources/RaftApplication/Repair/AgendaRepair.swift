@@ -27,7 +27,8 @@ extension LeaderTime {
     var isHeld: Bool { self == .held || self == .trapped }
 }
 
-extension HostedCommand: ReplacedWhenSkipped {
+extension HostedCommand {
+    /// See ``CommandHooks/replacement``.
     package static func replacement(forSkipped payload: [UInt8], timers: Set<String>) -> [UInt8]? {
         // Decoding the program's command may be what crashes.
         let entry = try? HostedCommand<OpaqueCommand>(decoding: payload[...])
@@ -91,6 +92,6 @@ extension ApplicationContext {
         while !ids.rest.isEmpty {
             report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
         }
-        effects.finish(report)
+        effects.finish(report, of: Machine.self)
     }
 }

@@ -70,7 +70,8 @@ package struct AgendaView<Machine: Application>: Sendable {
             guard let id = effectIDs.first(where: { $0.description == text }) else {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
-            return .upkeep(.unstamped, done: context.effects.report([id], through: context.entry.index))
+            return .upkeep(
+                .unstamped, done: context.effects.report([id], through: context.entry.index, of: Machine.self))
         case .retryReplies: return .messages(.unstamped, .retry)
         case .dropReplies: return .messages(.unstamped, .drop)
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)

@@ -34,16 +34,13 @@ enum EffectNote {
     }
 }
 
-/// An effect that holds the program's own, whose case is its kind.
-protocol WrappedEffect {
-    var ownEffect: any Encodable { get }
-}
-
 extension PendingEffects {
     /// Returns the ids of finished effects, each followed by at most one note.
     ///
     /// - Parameter applied: the last entry whose effects are known.
-    func report(_ done: [EffectID], through applied: LogIndex) -> [EffectID] {
+    func report<Machine: Application>(
+        _ done: [EffectID], through applied: LogIndex, of machine: Machine.Type
+    ) -> [EffectID] where Machine.Effect == Effect {
         let finished = Set(done)
         var report: [EffectID] = []
         // The nearest effects on both sides that stay.
@@ -58,20 +55,22 @@ extension PendingEffects {
                 if !exchange(&isNoted, with: true) {
                     report.append(EffectNote.settled(first.rawValue...last.rawValue).id)
                 }
-            } else if let (content, kind) = hashes(id) {
+            } else if let (content, kind) = hashes(id, of: machine) {
                 report.append(EffectNote.described(content: content, kind: kind, isUnique: isUnique(id, content)).id)
             }
         }
         return report
     }
 
-    /// Forgets the effects of a ``report(_:through:)``.
-    mutating func finish(_ report: [EffectID]) {
+    /// Forgets the effects of a ``report(_:through:of:)``.
+    mutating func finish<Machine: Application>(_ report: [EffectID], of machine: Machine.Type)
+    where Machine.Effect == Effect {
         for (at, id) in report.enumerated() {
             switch (EffectNote(id), at + 1 < report.count ? EffectNote(report[at + 1]) : nil) {
             case (.settled(let range), _): for id in ids(ofEntries: range) { remove(id) }
             case (.described, _): break
-            case (nil, .described(let content, let kind, let isUnique)): finish(id, content, kind, isUnique: isUnique)
+            case (nil, .described(let content, let kind, let isUnique)):
+                finish(id, content, kind, isUnique: isUnique, of: machine)
             case (nil, _): remove(id)
             }
         }
@@ -79,25 +78,34 @@ extension PendingEffects {
 
     private func isUnique(_ id: EffectID, _ content: UInt64) -> Bool {
         let others = ids(ofEntries: id.index.rawValue...id.index.rawValue, maximumCount: 17)
-        return others.count < 17 && others.allSatisfy { $0 == id || hashes($0)?.content != content }
+        return others.count < 17 && others.allSatisfy { $0 == id || contentHash($0) != content }
     }
 
-    private func hashes(_ id: EffectID) -> (content: UInt64, kind: UInt32)? {
+    private func contentHash(_ id: EffectID) -> UInt64? {
+        guard let effect = self[id], let hashes = Fingerprinter.hashes(of: effect) else { return nil }
+        return hashes.content >> 2
+    }
+
+    /// The kind of an actor's effect is that of the program's value inside it.
+    private func hashes<Machine: Application>(_ id: EffectID, of _: Machine.Type) -> (content: UInt64, kind: UInt32)?
+    where Machine.Effect == Effect {
         guard let effect = self[id], let whole = Fingerprinter.hashes(of: effect) else { return nil }
-        let own = (effect as? any WrappedEffect).flatMap { Fingerprinter.hashes(of: $0.ownEffect) } ?? whole
+        let own = Machine.actorHooks.flatMap { Fingerprinter.hashes(of: $0.effect(effect).value) } ?? whole
         return (whole.content >> 2, UInt32(own.kind >> 33))
     }
 
     /// Removes the effect of the same entry that the leader has meant. A second report of it must change nothing.
-    private mutating func finish(_ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool) {
-        if hashes(id)?.content == content { return remove(id) }
+    private mutating func finish<Machine: Application>(
+        _ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool, of machine: Machine.Type
+    ) where Machine.Effect == Effect {
+        if contentHash(id) == content { return remove(id) }
         let candidates = [id] + ids(ofEntries: id.index.rawValue...id.index.rawValue)
-        let same = candidates.first { hashes($0)?.content == content }
+        let same = candidates.first { contentHash($0) == content }
         guard let other = self[id] else {
             if isUnique, let same { remove(same) }
             return
         }
-        guard let meant = same ?? candidates.first(where: { hashes($0)?.kind == kind }) else { return }
+        guard let meant = same ?? candidates.first(where: { hashes($0, of: machine)?.kind == kind }) else { return }
         replace(meant, with: other)
         remove(id)
     }

@@ -3,35 +3,35 @@ internal import RaftCodable
 
 extension StateFingerprint {
     /// The fingerprint of a state machine: its fields if it is `Encodable`, otherwise its own digest.
-    @Sendable package static func of(_ machine: Any) -> StateFingerprint {
+    @Sendable package static func of(_ machine: any StateMachine) -> StateFingerprint { take(from: machine) }
+
+    private static func take<Machine: StateMachine>(from machine: Machine) -> StateFingerprint {
         let fingerprinter = Fingerprinter()
-        let own = (machine as? any HasAgenda)?.addAgenda(to: fingerprinter) ?? machine
+        let hooks = Machine.machineHooks
+        hooks?.forEachAddedField(machine) { name, value in fingerprinter.add(value, as: name) }
+        let own = hooks?.programState(machine) ?? machine
         if let state = own as? any Encodable {
             fingerprinter.add(state, as: "")
-        } else if let digest = (own as? any StateMachine)?.stateDigest {
+        } else if let digest = own.stateDigest {
             fingerprinter.add(digest, as: "(stateDigest)")
         }
         return fingerprinter.fingerprint
     }
 }
 
-private protocol HasAgenda {
-    /// Adds the timers and effects, and returns the application.
-    func addAgenda(to fingerprinter: Fingerprinter) -> Any
-}
-
-extension HostedApplication: HasAgenda {
-    fileprivate func addAgenda(to fingerprinter: Fingerprinter) -> Any {
+extension HostedApplication {
+    /// Visits what a fingerprint has beside the application's own fields. The names are stored, so they must not change.
+    func forEachAddedField(_ visit: (_ name: String, any Encodable) -> Void) {
         if timerCount + pendingEffectCount > Fingerprinter.maximumKeyCount {
-            fingerprinter.add(timerCount, as: "(timers)")
-            fingerprinter.add(pendingEffectCount, as: "(effects)")
+            visit("(timers)", timerCount)
+            visit("(effects)", pendingEffectCount)
         } else {
-            fingerprinter.add(context.timers.records, as: "(timers)")
-            fingerprinter.add(context.effects.records, as: "(effects)")
+            visit("(timers)", context.timers.records)
+            visit("(effects)", context.effects.records)
         }
         if messageApplier != nil {
-            fingerprinter.add(context.messageStore.isEmpty ? 0 : context.messageStore.digest, as: "(messages)")
+            let digest = context.messageStore.isEmpty ? 0 : context.messageStore.digest
+            visit("(messages)", digest)
         }
-        return application
     }
 }

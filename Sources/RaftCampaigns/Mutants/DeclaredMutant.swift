@@ -399,7 +399,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "canonical/raft, rollback tests", in: "Raft/Snapshots/SnapshotRecovery", profile: .churn),
         .init(
             "43.1", "session-ends-early", "A silent session ends after half of its time",
-            from: "dissertation §6.3", in: "Raft/StateMachine/Applier+Sessions"),
+            from: "dissertation §6.3", in: "Raft/Sessions/AppliedSessions"),
         .init(
             "43.2", "reply-forgotten-early", "A session forgets one reply more than its client has acknowledged",
             from: "dissertation §6.3", in: "Raft/Sessions/SessionTable"),

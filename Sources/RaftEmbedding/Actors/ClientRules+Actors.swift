@@ -10,7 +10,10 @@ extension ClientRules {
     /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
     public mutating func allowActors<Service>() where Machine == ActorGroup<Service> {
         func add<Asked: ActorQuery>(query _: Asked.Type) {
-            allow(ActorQuestion<Service, Asked>.self) { $0.isAllowed(for: $1.uri) }
+            let question = ActorQuestion<Service, Asked>.self
+            allow(
+                question, subject: { TrapSubject(actorQuery: $0, named: question.queryName) },
+                inGroupIf: { _, query, caller in query.isAllowed(for: caller.uri) })
         }
         func add<Target: ReplicatedActor>(kind _: Target.Type) {
             for query in Target.queries { add(query: query) }

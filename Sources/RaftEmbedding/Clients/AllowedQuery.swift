@@ -8,9 +8,12 @@ struct AllowedQuery<Machine: StateMachine>: Sendable {
     /// Decodes a query and asks whether the caller may ask it.
     let admit: @Sendable (AskRequest, MachineCall<Machine>) throws -> Answering
 
-    init<Asked: Query>(_ isAllowed: @escaping @Sendable (String, Asked, Principal) -> Bool)
+    init<Asked: Query>(
+        subject: @escaping @Sendable ([UInt8]) -> TrapSubject,
+        _ isAllowed: @escaping @Sendable (String, Asked, Principal) -> Bool
+    )
     where Asked.Machine == Machine {
-        subject = { TrapSubject(query: $0, of: Asked.self) }
+        self.subject = subject
         admit = { request, call in
             let query = try call.reading("query") {
                 try CodedValue.message(Asked.self, from: request.query, isStrict: true)

@@ -51,8 +51,16 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     public mutating func allow<Asked: Query>(
         _ type: Asked.Type, inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
     ) where Asked.Machine == Machine {
+        allow(type, subject: { TrapSubject(query: $0, named: Asked.queryName) }, inGroupIf: isAllowed)
+    }
+
+    /// - Parameter subject: names an encoded query, for the case that it traps.
+    mutating func allow<Asked: Query>(
+        _ type: Asked.Type, subject: @escaping @Sendable ([UInt8]) -> TrapSubject,
+        inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
+    ) where Asked.Machine == Machine {
         let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
         if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
-        queries[type.queryName] = AllowedQuery(isAllowed)
+        queries[type.queryName] = AllowedQuery(subject: subject, isAllowed)
     }
 }

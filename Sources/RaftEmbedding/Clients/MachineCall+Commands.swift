@@ -15,7 +15,7 @@ extension MachineCall {
                 for (position, request) in requests.enumerated() {
                     scope.enter(position)
                     do throws(RPCStatus) {
-                        if let held = traps?.refusal(of: request.command, Machine.Command.self) {
+                        if let held = traps?.refusal(of: request.command, for: Machine.self) {
                             throw RPCStatus(held)
                         }
                         commands.append(try admit(request))

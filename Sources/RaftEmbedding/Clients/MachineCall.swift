@@ -22,8 +22,8 @@ final class MachineCall<Machine: StateMachine>: Sendable {
     var responder: Responder { Responder(call: call, kept: service.kept) }
 
     func serveSession() throws(RPCStatus) {
-        guard acceptsCommands, let sessions = node.sessionServer else { throw denial("send commands") }
-        try sessions.serveSession(call)
+        guard acceptsCommands, service.outputs != nil else { throw denial("send commands") }
+        try node.serveSession(call)
     }
 
     func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
@@ -49,14 +49,5 @@ extension RPCStatus {
 extension ServingNode {
     var traps: ReplicaTraps? { raft.traps }
     func codingCommands(_ body: () -> Void) { raft.codingCommands(body) }
-    /// Nil if outputs cannot be stored.
-    fileprivate var sessionServer: (any ServesSessions)? { raft as? any ServesSessions }
-}
-
-private protocol ServesSessions {
-    func serveSession(_ call: ServerCall) throws(RPCStatus)
-}
-
-extension RaftNode: ServesSessions where Machine.Output: ReplicatedOutput {
-    fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(self).serve(call) }
+    fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }
 }

@@ -11,6 +11,11 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
         makeNode: (Configuration) throws(RaftError) -> RaftNode<Replicated>
     ) throws(RaftError) -> Self
 
+    /// What the releases of the program must agree on.
+    ///
+    /// - Parameter initial: the state before the first command; nil if each group has its own.
+    static func outline(initial: Replicated?, version: UInt32, build: String) -> ReleaseOutline
+
     var raft: RaftNode<Replicated> { get }
     var state: ReplicatedState<Served> { get }
     /// Metrics, by their names without `raft_`.
@@ -38,6 +43,10 @@ extension RaftNode: ServingNode {
         makeNode: (Configuration) throws(RaftError) -> RaftNode<Machine>
     ) throws(RaftError) -> RaftNode { try makeNode(configuration) }
 
+    package static func outline(initial: Machine?, version: UInt32, build: String) -> ReleaseOutline {
+        ReleaseOutline(machine: Machine.self, initial: initial, version: version, build: build)
+    }
+
     package var raft: RaftNode<Machine> { self }
     package var gauges: [String: Double] { [:] }
     package var problem: String? { nil }
@@ -61,6 +70,11 @@ extension ApplicationNode: ServingNode {
         try ApplicationNode(
             configuration, on: loop, wallClock: { LeaderTime(sinceEpoch: .nanoseconds(UTC.nanoseconds)) },
             logger: logger, makeNode: makeNode)
+    }
+
+    package static func outline(initial: HostedApplication<Machine>?, version: UInt32, build: String) -> ReleaseOutline
+    {
+        ReleaseOutline(application: Machine.self, initial: initial?.application, version: version, build: build)
     }
 
     package var problem: String? { agendaStatus?.problems.first }

@@ -133,7 +133,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
 
     /// Closes everything if the program does not fit the last one, or those of the other hosts.
     private func checkRelease() async throws(RaftError) {
-        let check = ReleaseCheck(of: Machine.self, initial: nil, shared.settings, logger: shared.logger)
+        let check = ReleaseCheck(of: Node.self, initial: nil, shared.settings, logger: shared.logger)
         do {
             try check.compareWithEarlier(hasData: !host.log.contents.replicas.isEmpty)
             try await check.compareWithHosts(on: wire)

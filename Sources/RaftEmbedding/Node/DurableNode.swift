@@ -29,7 +29,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
         }
         do throws(RaftError) {
             if !(Machine.self is WitnessMachine.Type) {
-                let check = ReleaseCheck(of: Machine.self, initial: machine, settings, logger: logger)
+                let check = ReleaseCheck(of: Node.self, initial: machine, settings, logger: logger)
                 try check.compareWithEarlier(hasData: server.recovered.last != .zero)
                 check.accept()
             }

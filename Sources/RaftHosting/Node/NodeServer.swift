@@ -166,7 +166,9 @@ package final class NodeServer: Sendable {
     // MARK: Replay
 
     /// The node's settings, with a check of its replay against the mark in the directory.
-    package func checkingReplay(_ fingerprint: @escaping @Sendable (Any) -> StateFingerprint) -> Configuration {
+    package func checkingReplay(_ fingerprint: @escaping @Sendable (any StateMachine) -> StateFingerprint)
+        -> Configuration
+    {
         var (configuration, earlier) = (configuration, ReplayMark?.none)
         guard !configuration.environment.isWitness else { return configuration }
         do { earlier = try replayMark.read() } catch {

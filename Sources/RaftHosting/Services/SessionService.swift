@@ -3,7 +3,7 @@ internal import RaftProtocol
 package import RaftTransport
 
 /// Implements the methods for sessions. Their messages are in Protos/calls.proto.
-package struct SessionService<Machine: StateMachine>: Sendable where Machine.Output: ReplicatedOutput {
+package struct SessionService<Machine: StateMachine>: Sendable {
     /// Fails a call about a session, or lets it proceed. For a registration, the session is nil, and `proceed` gets its owner.
     package typealias Admission =
         @Sendable (
@@ -30,7 +30,7 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
         case ClientMethods.registerSession.id:
             let options = ProposalOptions(call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
             admit(call, nil) { owner in
-                node.sessions.register(for: owner, options) {
+                node.registerSession(for: owner, options) {
                     call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
                 }
             }
@@ -38,10 +38,7 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
             let request = try KeepSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
-                node.sessions.keepAlive(
-                    request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
-                    within: options.timeout
-                ) {
+                node.keepSession(request.session, lowestUnanswered: request.lowestUnanswered, options) {
                     call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }
@@ -49,7 +46,7 @@ package struct SessionService<Machine: StateMachine>: Sendable where Machine.Out
             let request = try CloseSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
-                node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
+                node.closeSession(request.session, options) {
                     call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }

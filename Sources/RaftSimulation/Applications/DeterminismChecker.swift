@@ -63,7 +63,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             return checkSnapshot(of: machine, at: index)
         }
         var command = "no command"
-        try? entry.forEachCommand { own, _ in command = "\((own as? any ProgramValue)?.programValue ?? own)" }
+        try? entry.forEachCommand { own, _ in command = "\(Machine.machineHooks?.shownCommand(own) ?? own)" }
         let gap =
             first == index
             ? "" : ". The cause may be any entry from \(first) on; set comparesEveryEntry to find the first"
@@ -83,7 +83,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
     }
 
     private static func digest(of output: some Sendable) -> CodedDigest? {
-        let output: any Sendable = (output as? any ProgramValue)?.programValue ?? output
+        let output: any Sendable = (output as? any ReplicatedOutput)?.outputHooks?.programValue ?? output
         if let output = output as? any Encodable { return try? CodedDigest(of: output, keepsParts: true) }
         guard let output = output as? any ReplicatedOutput else { return nil }
         var bytes: [UInt8] = []
@@ -92,8 +92,8 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
     }
 
     /// Returns what differs, or nil.
-    private func compare(
-        _ machine: some StateMachine, _ output: CodedDigest?, at index: LogIndex, _ settings: Configuration
+    private func compare<Machine: StateMachine>(
+        _ machine: Machine, _ output: CodedDigest?, at index: LogIndex, _ settings: Configuration
     ) -> String? {
         guard failure == nil else { return nil }
         lastApplied[settings.id] = index
@@ -116,7 +116,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             let found = first.details?().flatMap {
                 try? CodedDigest(of: value, keepsParts: true).firstDifference(from: $0)
             }
-            return found.map { text(machine is any CodedStateWrapper && state != nil ? "" : "state", $0) }
+            return found.map { text(Machine.machineHooks != nil && state != nil ? "" : "state", $0) }
                 ?? "node \(settings.id) has another state than node \(first.node) had"
         }
         return first.output.flatMap { output?.firstDifference(from: $0) }.map { text("output", $0) }

@@ -16,7 +16,8 @@ extension TestCluster {
                 $0.applicationVersion = Service.version
                 configure(&$0)
             }, TestGuest { try SimulatedMember($0, application: ActorGroup(), in: TestSurroundings($1)) })
-        let outline = ReleaseOutline(of: Machine.self, initial: nil, version: settings.applicationVersion, build: "")
+        let outline = ReleaseOutline(
+            application: Machine.self, initial: nil, version: settings.applicationVersion, build: "")
         _ = try outline.flaws(after: nil, hasData: false)
             .judge("\(Service.self) would not start", remedy: "Correct it", settings)
         // As new groups on hosts do, it begins with the service's version.

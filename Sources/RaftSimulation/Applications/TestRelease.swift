@@ -18,7 +18,7 @@ public struct TestRelease<Machine: StateMachine> {
         self.version = version
         self.machine = machine
         makeMember = { parts, _ in try SimulatedMember(parts, machine: machine()) }
-        outline = { ReleaseOutline(of: Machine.self, initial: machine(), version: version, build: $0) }
+        outline = { ReleaseOutline(machine: Machine.self, initial: machine(), version: version, build: $0) }
     }
 
     /// The same for an application.
@@ -27,8 +27,7 @@ public struct TestRelease<Machine: StateMachine> {
         self.machine = machine
         makeMember = { try SimulatedMember($0, application: machine(), in: $1) }
         outline = {
-            ReleaseOutline(
-                of: HostedApplication.self, initial: HostedApplication(machine()), version: version, build: $0)
+            ReleaseOutline(application: Machine.self, initial: machine(), version: version, build: $0)
         }
         adopt = { effect in
             guard let effect = effect as? any Encodable else { return effect }

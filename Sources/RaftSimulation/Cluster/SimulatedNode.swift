@@ -505,7 +505,7 @@ package final class SimulatedNode: @unchecked Sendable {
         shown.index = gate.lastApplied
     }
 
-    /// See ``RejoinAuthority``.
+    /// See ``PeerHooks/takesBack``.
     package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { storeNode?.takesBack(peer, token: token) ?? false }
 
     // MARK: Machine

@@ -227,11 +227,9 @@ package final class SimulatedNetwork: @unchecked Sendable {
             case .accepted: break
             case .refused(let reason):
                 // As with TLS, the hello and its refusal name the generations that each end has superseded.
-                if let caller = own.receiver as? any SuccessionReceiver,
-                    let callee = peer.receiver as? any SuccessionReceiver
-                {
-                    callee.meet(link.from.node, of: caller.generation)
-                    caller.meet(link.to, of: callee.generation)
+                if let caller = own.receiver.peerHooks, let callee = peer.receiver.peerHooks {
+                    callee.meet(link.from.node, caller.generation())
+                    caller.meet(link.to, callee.generation())
                 }
                 return sever(link, reason)
             case .removed(let reason): return sever(link, reason, isRemoval: true)

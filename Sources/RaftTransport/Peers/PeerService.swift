@@ -54,7 +54,7 @@ enum PeerService {
                 return .success(LinkReceiver(admitted, receiver, purpose, connection))
             })
         guard purpose == PeerMethods.forwardToLeader.purpose else { return table }
-        let members = receiver as? any KnowsMembers
+        let hooks = receiver.peerHooks
         table.add(
             PeerMethods.forwardToLeader,
             .connected { call, connection in
@@ -62,7 +62,7 @@ enum PeerService {
                     guard let admitted = connection.attachment as? Admitted,
                         receiver.admit(admitted.hello) == .accepted
                     else { throw RPCStatus(.failedPrecondition, "only members may forward calls; send a hello first") }
-                    try serve(call, from: members?.standing(of: admitted.hello.node) ?? .stranger, findPassedOn)
+                    try serve(call, from: hooks?.standing(admitted.hello.node) ?? .stranger, findPassedOn)
                 } catch {
                     call.fail(error)
                 }

@@ -43,7 +43,7 @@ package enum RejoinQuestion {
     ) {
         guard let peer = connection.server.node,
             connection.server.cluster == receiver.hello.cluster,
-            (receiver as? any RejoinAuthority)?.takesBack(peer, token: token) == true
+            receiver.peerHooks?.takesBack(peer, token) == true
         else { return }
         connection.callMember(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
     }

@@ -5,12 +5,12 @@ internal import Raft
 enum SupersededList {
     /// Nil if there are none.
     static func of(_ receiver: any PeerReceiver) -> ClusterGeneration? {
-        guard let own = (receiver as? any SuccessionReceiver)?.generation, !own.superseded.isEmpty else { return nil }
+        guard let own = receiver.peerHooks?.generation(), !own.superseded.isEmpty else { return nil }
         return own
     }
 
     static func deliver(_ other: ClusterGeneration, from principal: Principal, to receiver: any PeerReceiver) {
         guard let peer = principal.node, principal.cluster == receiver.hello.cluster else { return }
-        (receiver as? any SuccessionReceiver)?.meet(peer, of: other)
+        receiver.peerHooks?.meet(peer, other)
     }
 }

@@ -7,9 +7,13 @@ import Testing
 @testable import RaftTransport
 
 /// Admits every peer and counts the requests.
-private final class Counter: PeerReceiver, KnowsMembers {
+private final class Counter: PeerReceiver {
     let given = Locked(PeerStanding.voter)
-    func standing(of node: NodeID) -> PeerStanding { given.withLock { $0 } }
+    var peerHooks: PeerHooks? {
+        PeerHooks(
+            standing: { [given] _ in given.withLock { $0 } }, takesBack: { _, _ in false },
+            generation: { ClusterGeneration(id: 0) }, meet: { _, _ in })
+    }
     let count = Locked(0)
     let hello = Hello(
         cluster: "test", node: 1, incarnation: Incarnation(rawValue: 1), bootstrap: nil, configuration: .zero)

@@ -6,10 +6,3 @@ package protocol ApplyObserver: AnyObject, Sendable {
     func applied<Machine: StateMachine>(
         _ entry: CommandBatch<Machine.Command>, to machine: Machine, output: Machine.Output?, _ settings: Configuration)
 }
-
-extension Applier {
-    @inline(never)
-    func showToObserver(_ entries: [EntryBatch]) {
-        settings.environment.applyObserver?.applied(CommandBatch(entries), to: machine, output: outputs.first, settings)
-    }
-}

@@ -13,8 +13,8 @@ package struct CodedState: @unchecked Sendable {
     }
 
     /// Nil if the state machine is not `Codable`, or keeps its state in files: then it encodes only where they are.
-    package static func of(_ machine: some StateMachine) -> CodedState? {
-        if let wrapper = machine as? any CodedStateWrapper { return wrapper.codedState }
+    package static func of<Machine: StateMachine>(_ machine: Machine) -> CodedState? {
+        if let hooks = Machine.machineHooks { return hooks.codedState(machine) }
         guard type(of: machine).sessions != .kept, machine.lastApplied == nil, let state = machine as? any Codable
         else { return nil }
         return CodedState(coding: state)
@@ -30,9 +30,4 @@ package struct CodedState: @unchecked Sendable {
         let version = CodedDigest.format << 32 | UInt64(applicationVersion)
         return max(1, UInt32(truncatingIfNeeded: StableHash.mix(version, signature)))
     }
-}
-
-/// A state machine that wraps a program's own.
-package protocol CodedStateWrapper {
-    var codedState: CodedState? { get }
 }

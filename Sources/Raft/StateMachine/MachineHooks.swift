@@ -1,0 +1,56 @@
+// This library wraps a program's state machine, commands and outputs in types of its own. A wrapper describes itself with
+// one of these values, through a hidden requirement of its public protocol. No part has a default, so a new part does not
+// compile until every wrapper supplies it. A program cannot create these values, so its own types have none.
+
+/// How to look into a state machine of this library that holds a program's state.
+@_documentation(visibility: internal)
+public struct MachineHooks<Machine: StateMachine> {
+    /// The whole replicated state, for digests; nil if the program's state is not `Codable`.
+    package let codedState: (Machine) -> CodedState?
+    /// The program's share of the state, for fingerprints.
+    package let programState: (Machine) -> any StateMachine
+    /// Visits the rest of the state, such as the timers, for fingerprints.
+    package let forEachAddedField: (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void
+    /// What a failed test shows for a command.
+    package let shownCommand: (Machine.Command) -> any Sendable
+
+    package init(
+        codedState: @escaping (Machine) -> CodedState?,
+        programState: @escaping (Machine) -> any StateMachine,
+        forEachAddedField: @escaping (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void,
+        shownCommand: @escaping (Machine.Command) -> any Sendable
+    ) {
+        self.codedState = codedState
+        self.programState = programState
+        self.forEachAddedField = forEachAddedField
+        self.shownCommand = shownCommand
+    }
+}
+
+/// What the bytes of one of this library's commands say. No hook may decode anything of the program, because that may be
+/// what traps.
+@_documentation(visibility: internal)
+public struct CommandHooks {
+    /// What the command is for; nil if the bytes do not say.
+    let subject: (ArraySlice<UInt8>) -> TrapSubject?
+    /// The command to apply in place of one that is left out; nil for none. It is for commands that the leader would
+    /// otherwise propose again. `timers` has the ``TrapSubject/key`` of those that have trapped, if they are known.
+    let replacement: (_ payload: [UInt8], _ timers: Set<String>) -> [UInt8]?
+
+    package init(
+        subject: @escaping (ArraySlice<UInt8>) -> TrapSubject?,
+        replacement: @escaping (_ payload: [UInt8], _ timers: Set<String>) -> [UInt8]?
+    ) {
+        self.subject = subject
+        self.replacement = replacement
+    }
+}
+
+/// What is inside one of this library's outputs.
+@_documentation(visibility: internal)
+public struct OutputHooks {
+    /// What the program has returned. Tests compare it between the members.
+    package let programValue: any Sendable
+
+    package init(programValue: any Sendable) { self.programValue = programValue }
+}
