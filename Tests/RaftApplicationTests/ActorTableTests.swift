@@ -118,12 +118,7 @@ private struct Pair {
 
     func expectSameHashes() throws {
         #expect(try CodedDigest(of: table).value == CodedDigest(of: model).value)
-        func fingerprint(of value: some Encodable) -> StateFingerprint {
-            let fingerprinter = Fingerprinter()
-            fingerprinter.add(value, as: "")
-            return fingerprinter.fingerprint
-        }
-        #expect(fingerprint(of: table) == fingerprint(of: model))
+        #expect(takeFingerprint(of: table) == takeFingerprint(of: model))
     }
 }
 
@@ -203,8 +198,8 @@ struct ActorTableTests {
         try pair.pages()
         for number in 0..<20 { try pair.change(Pair.id(number)) { $0.number = -1 } }
         var fingerprint: StateFingerprint?
-        #expect(calls { fingerprint = .of(pair.table) }[1] < 5000)
-        #expect(fingerprint == .of(pair.model))
+        #expect(calls { fingerprint = takeFingerprint(of: pair.table) }[1] < 5000)
+        #expect(fingerprint == takeFingerprint(of: pair.model))
     }
 
     @Test("A start, a query, a snapshot and a digest code only the actors that they must")
@@ -308,4 +303,10 @@ struct ActorTableTests {
             }
         }
     }
+}
+
+private func takeFingerprint(of value: some Encodable) -> StateFingerprint {
+    let fingerprinter = Fingerprinter()
+    fingerprinter.add(value, as: "")
+    return fingerprinter.fingerprint
 }
