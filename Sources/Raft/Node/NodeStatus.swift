@@ -50,6 +50,10 @@ public struct NodeStatus: Sendable {
     public var isRemoved: Bool
     /// On a leader: the progress of each other member. At most one heartbeat interval old.
     public var peers: [PeerStatus] = []
+    /// Whom this node reaches. Nil unless it leads or follows, and where ``LinkWatch`` is off.
+    package var links: MemberLinks?
+    /// On a follower: ``HeartbeatRequest/missingLinks`` of its leader.
+    var missingLinks: [BrokenLink]?
     /// On a leader: the end of its lease, on this node's own clock. Until then it can serve ``ReadConsistency/lease``
     /// reads without asking other members. Nil without a lease.
     public var leaseExpiry: Instant?
