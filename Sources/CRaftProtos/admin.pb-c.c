@@ -412,6 +412,51 @@ void   raft__admin__v1__status_response__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__status_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__links__init
+                     (Raft__Admin__V1__Links         *message)
+{
+  static const Raft__Admin__V1__Links init_value = RAFT__ADMIN__V1__LINKS__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__links__get_packed_size
+                     (const Raft__Admin__V1__Links *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__links__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__links__pack
+                     (const Raft__Admin__V1__Links *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__links__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__links__pack_to_buffer
+                     (const Raft__Admin__V1__Links *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__links__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__Links *
+       raft__admin__v1__links__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__Links *)
+     protobuf_c_message_unpack (&raft__admin__v1__links__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__links__free_unpacked
+                     (Raft__Admin__V1__Links *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__links__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__safeguards__init
                      (Raft__Admin__V1__Safeguards         *message)
 {
@@ -3376,7 +3421,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[40] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[41] =
 {
   {
     "id",
@@ -3858,6 +3903,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "links",
+    110,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_MESSAGE,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, links),
+    &raft__admin__v1__links__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -3882,6 +3939,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   6,   /* field[6] = last_term */
   5,   /* field[5] = leader_address */
   4,   /* field[4] = leader_id */
+  40,   /* field[40] = links */
   23,   /* field[23] = log_shortage */
   11,   /* field[11] = members */
   27,   /* field[27] = no_leader_reason */
@@ -3901,7 +3959,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[7 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[8 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -3910,7 +3968,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[7
   { 80, 36 },
   { 85, 37 },
   { 96, 39 },
-  { 0, 40 }
+  { 110, 40 },
+  { 0, 41 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -3920,11 +3979,75 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  40,
+  41,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  7,  raft__admin__v1__status_response__number_ranges,
+  8,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__links__field_descriptors[3] =
+{
+  {
+    "reached",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Links, n_reached),
+    offsetof(Raft__Admin__V1__Links, reached),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unreached",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Links, n_unreached),
+    offsetof(Raft__Admin__V1__Links, unreached),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "untested",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__Links, n_untested),
+    offsetof(Raft__Admin__V1__Links, untested),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__links__field_indices_by_name[] = {
+  0,   /* field[0] = reached */
+  1,   /* field[1] = unreached */
+  2,   /* field[2] = untested */
+};
+static const ProtobufCIntRange raft__admin__v1__links__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__links__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.Links",
+  "Links",
+  "Raft__Admin__V1__Links",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__Links),
+  3,
+  raft__admin__v1__links__field_descriptors,
+  raft__admin__v1__links__field_indices_by_name,
+  1,  raft__admin__v1__links__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__links__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[8] =
@@ -5950,7 +6073,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[14] =
 {
   {
     "host",
@@ -6097,6 +6220,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "unreachable_hosts",
+    110,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ListGroupsResponse, n_unreachable_hosts),
+    offsetof(Raft__Admin__V1__ListGroupsResponse, unreachable_hosts),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "backups",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -6111,7 +6246,7 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
-  12,   /* field[12] = backups */
+  13,   /* field[13] = backups */
   11,   /* field[11] = certificates */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
@@ -6122,13 +6257,15 @@ static const unsigned raft__admin__v1__list_groups_response__field_indices_by_na
   2,   /* field[2] = replicas */
   10,   /* field[10] = safeguards */
   6,   /* field[6] = set_aside */
+  12,   /* field[12] = unreachable_hosts */
   7,   /* field[7] = zone */
 };
-static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[2 + 1] =
+static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 155, 12 },
-  { 0, 13 }
+  { 110, 12 },
+  { 155, 13 },
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -6138,10 +6275,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  13,
+  14,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
-  2,  raft__admin__v1__list_groups_response__number_ranges,
+  3,  raft__admin__v1__list_groups_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__list_groups_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -2011,7 +2011,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__append_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[16] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_descriptors[18] =
 {
   {
     "term",
@@ -2205,14 +2205,40 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_request__field_d
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "missing_links",
+    42,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Peer__V1__HeartbeatRequest, n_missing_links),
+    offsetof(Raft__Peer__V1__HeartbeatRequest, missing_links),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_missing_links",
+    43,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatRequest, has_missing_links),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__heartbeat_request__field_indices_by_name[] = {
   11,   /* field[11] = asks_who_is_reached */
   4,   /* field[4] = commit */
   7,   /* field[7] = fresh_index */
   6,   /* field[6] = fresh_mark */
+  17,   /* field[17] = has_missing_links */
   1,   /* field[1] = leader */
   5,   /* field[5] = leader_commit */
+  16,   /* field[16] = missing_links */
   15,   /* field[15] = outvoted_digest */
   14,   /* field[14] = outvoted_index */
   12,   /* field[12] = rests */
@@ -2228,7 +2254,7 @@ static const ProtobufCIntRange raft__peer__v1__heartbeat_request__number_ranges[
 {
   { 1, 0 },
   { 40, 14 },
-  { 0, 16 }
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
 {
@@ -2238,14 +2264,14 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   "Raft__Peer__V1__HeartbeatRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatRequest),
-  16,
+  18,
   raft__peer__v1__heartbeat_request__field_descriptors,
   raft__peer__v1__heartbeat_request__field_indices_by_name,
   2,  raft__peer__v1__heartbeat_request__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[19] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[22] =
 {
   {
     "term",
@@ -2392,6 +2418,42 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "missing_peers",
+    13,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Peer__V1__HeartbeatReply, n_missing_peers),
+    offsetof(Raft__Peer__V1__HeartbeatReply, missing_peers),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_missing_peers",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, has_missing_peers),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "declines_leadership",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, declines_leadership),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2477,35 +2539,38 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  14,   /* field[14] = capacity */
-  15,   /* field[15] = coded_digest_index */
+  17,   /* field[17] = capacity */
+  18,   /* field[18] = coded_digest_index */
+  14,   /* field[14] = declines_leadership */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  16,   /* field[16] = digest_scope */
-  13,   /* field[13] = is_backlogged */
+  19,   /* field[19] = digest_scope */
+  13,   /* field[13] = has_missing_peers */
+  16,   /* field[16] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
-  12,   /* field[12] = needed_state */
-  18,   /* field[18] = pause_milliseconds */
+  12,   /* field[12] = missing_peers */
+  15,   /* field[15] = needed_state */
+  21,   /* field[21] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  17,   /* field[17] = wall_clock */
+  20,   /* field[20] = wall_clock */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
 {
   { 1, 0 },
-  { 40, 12 },
-  { 50, 13 },
-  { 80, 15 },
-  { 85, 17 },
-  { 175, 18 },
-  { 0, 19 }
+  { 40, 15 },
+  { 50, 16 },
+  { 80, 18 },
+  { 85, 20 },
+  { 175, 21 },
+  { 0, 22 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2515,7 +2580,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  19,
+  22,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   6,  raft__peer__v1__heartbeat_reply__number_ranges,

@@ -235,7 +235,7 @@ extension Simulation {
         try converge(core, "L4", "the logs did not converge after the leadership transfer")
     }
 
-    /// L1, L5 and L6: the leader stays, the term does not grow, and nodes send nothing but heartbeats.
+    /// L1, L5 and L6: the leader stays, the term does not grow, and nodes send only heartbeats and tests of links.
     private func stayQuiet(_ core: [SimulatedNode]) throws(Violation) {
         // Wait for delayed messages of earlier faults, for example a TimeoutNow that took two seconds.
         let isLate = profile.network.strayPerMille > 0 || profile.faults.contains(.clogs)
@@ -258,7 +258,10 @@ extension Simulation {
         let heartbeat = node(before.id)?.timing.heartbeatInterval ?? profile.configuration.heartbeatInterval
         let beats = Int(window / heartbeat) + 2
         // Unused sessions expire in the meantime, which takes requests, too.
-        let budget = beats * (nodes.count - 1) * 11 / 10 + before.sessions.sessions * (nodes.count - 1) * 3
+        let expiries = before.sessions.sessions * (nodes.count - 1) * 3
+        // Each follower tests its links once per second.
+        let tests = (Int(window / .seconds(1)) + 1) * (nodes.count - 1) * (nodes.count - 1)
+        let budget = beats * (nodes.count - 1) * 11 / 10 + expiries + tests
         // The timers may have been adapted once more, and then the intervals differ.
         if profile.layout.zoneCount > 0, after.configurationID != before.configurationID { return }
         // Watchers of a guest may still be looking for another node.

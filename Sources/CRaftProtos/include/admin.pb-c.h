@@ -24,6 +24,7 @@ typedef struct Raft__Admin__V1__Activity Raft__Admin__V1__Activity;
 typedef struct Raft__Admin__V1__Backups Raft__Admin__V1__Backups;
 typedef struct Raft__Admin__V1__Copies Raft__Admin__V1__Copies;
 typedef struct Raft__Admin__V1__StatusResponse Raft__Admin__V1__StatusResponse;
+typedef struct Raft__Admin__V1__Links Raft__Admin__V1__Links;
 typedef struct Raft__Admin__V1__Safeguards Raft__Admin__V1__Safeguards;
 typedef struct Raft__Admin__V1__AddRevocationsRequest Raft__Admin__V1__AddRevocationsRequest;
 typedef struct Raft__Admin__V1__ReloadCertificatesRequest Raft__Admin__V1__ReloadCertificatesRequest;
@@ -501,10 +502,35 @@ struct  Raft__Admin__V1__StatusResponse
    * Why the last snapshot could not be made. Empty once one has been.
    */
   char *snapshot_problem;
+  /*
+   * Only on a single node that leads or follows. Missing before 0.6.0.
+   */
+  Raft__Admin__V1__Links *links;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL }
+
+
+/*
+ * Which of the other members answer the requests of a node.
+ */
+struct  Raft__Admin__V1__Links
+{
+  ProtobufCMessage base;
+  size_t n_reached;
+  uint64_t *reached;
+  size_t n_unreached;
+  uint64_t *unreached;
+  /*
+   * Those that have not answered yet, and have not had enough time for it.
+   */
+  size_t n_untested;
+  uint64_t *untested;
+};
+#define RAFT__ADMIN__V1__LINKS__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__links__descriptor) \
+    , 0,NULL, 0,NULL, 0,NULL }
 
 
 /*
@@ -1125,10 +1151,15 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   Raft__Admin__V1__Safeguards *safeguards;
   Raft__Admin__V1__Certificates *certificates;
+  /*
+   * The hosts that do not answer this one. Empty before 0.6.0.
+   */
+  size_t n_unreachable_hosts;
+  uint64_t *unreachable_hosts;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, NULL, NULL }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, NULL, NULL, 0,NULL }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest
@@ -1477,6 +1508,25 @@ Raft__Admin__V1__StatusResponse *
                       const uint8_t       *data);
 void   raft__admin__v1__status_response__free_unpacked
                      (Raft__Admin__V1__StatusResponse *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__Links methods */
+void   raft__admin__v1__links__init
+                     (Raft__Admin__V1__Links         *message);
+size_t raft__admin__v1__links__get_packed_size
+                     (const Raft__Admin__V1__Links   *message);
+size_t raft__admin__v1__links__pack
+                     (const Raft__Admin__V1__Links   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__links__pack_to_buffer
+                     (const Raft__Admin__V1__Links   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__Links *
+       raft__admin__v1__links__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__links__free_unpacked
+                     (Raft__Admin__V1__Links *message,
                       ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__Safeguards methods */
 void   raft__admin__v1__safeguards__init
@@ -2286,6 +2336,9 @@ typedef void (*Raft__Admin__V1__Copies_Closure)
 typedef void (*Raft__Admin__V1__StatusResponse_Closure)
                  (const Raft__Admin__V1__StatusResponse *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__Links_Closure)
+                 (const Raft__Admin__V1__Links *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__Safeguards_Closure)
                  (const Raft__Admin__V1__Safeguards *message,
                   void *closure_data);
@@ -2425,6 +2478,7 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__activity__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__backups__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__links__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_request__descriptor;

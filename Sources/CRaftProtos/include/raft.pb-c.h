@@ -370,10 +370,17 @@ struct  Raft__Peer__V1__HeartbeatRequest
    */
   uint64_t outvoted_index;
   uint64_t outvoted_digest;
+  /*
+   * Two ids, from and to, for each link that is not known to work: of the leader, and of the followers that it hears.
+   * Meaningless unless has_missing_links.
+   */
+  size_t n_missing_links;
+  uint64_t *missing_links;
+  protobuf_c_boolean has_missing_links;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_request__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0 }
 
 
 struct  Raft__Peer__V1__HeartbeatReply
@@ -441,10 +448,21 @@ struct  Raft__Peer__V1__HeartbeatReply
    * The longest time for which the node has lately not run; 0 if that was too short to matter for the timers.
    */
   uint32_t pause_milliseconds;
+  /*
+   * The members that the node tests, and is not known to reach. Meaningless unless has_missing_peers, which only answers
+   * to a heartbeat with has_missing_links have.
+   */
+  size_t n_missing_peers;
+  uint64_t *missing_peers;
+  protobuf_c_boolean has_missing_peers;
+  /*
+   * Whether the node's disk is slow, or its entries were not stored when it last led.
+   */
+  protobuf_c_boolean declines_leadership;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

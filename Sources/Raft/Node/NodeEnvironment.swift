@@ -55,6 +55,8 @@ package struct NodeEnvironment: Sendable {
 
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
     package var supportedVersion = ClusterVersion.newest
+    /// Tests of single steps turn ``LinkWatch`` off.
+    var watchesLinks = true
     /// Hooks for simulations. Nil in production.
     package var hooks: (any SimulationHooks)?
     /// Nil in production.

@@ -236,6 +236,8 @@ public struct PeerStatus: Sendable, Hashable {
     /// Why the peer does not catch up although it answers. It does not count for ``NodeStatus/failureTolerance`` then.
     /// Completes a sentence that begins with the node. Nil if it catches up.
     public var stall: String?
+    /// Whether the peer reaches fewer voters than the leader, or has a slower disk.
+    package var wouldLeadWorse = false
 
     init(_ progress: Progress, last: LogIndex, now: Instant) {
         id = progress.peer

@@ -288,6 +288,13 @@ enum Following {
         if let budget = state.stateBudget {
             (reply.isBacklogged, reply.capacity) = (state.isBacklogged, state.isVoter ? 0 : budget.capacity)
         }
+        reply.declinesLeadership = state.declinesLeadership
+        if state.settings.environment.share == nil, state.isVoter {
+            var watch = state.linkWatch
+            watch.heard(request, state, &effects)
+            if request.missingLinks != nil { reply.missingPeers = watch.links?.missing }
+            state.linkWatch = watch
+        }
         if request.asksWhoIsReached, state.isVoter {
             var probe = state.reach
             probe.ask(state, &effects)

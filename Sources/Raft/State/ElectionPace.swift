@@ -35,6 +35,8 @@ struct ElectionPace: Sendable {
 
     mutating func noteWrite(took duration: Duration) { writeTimes = (duration, writeTimes.last) }
 
+    var longestRecentWrite: Duration { max(writeTimes.last, writeTimes.earlier) }
+
     /// How long a write may take. One long write is a stall, and another member should lead. If the last two were long, the
     /// disk is slow, and those of the others may be no faster.
     func longestWrite(usually usual: Duration) -> Duration {

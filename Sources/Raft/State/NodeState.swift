@@ -49,6 +49,8 @@ struct NodeState: ~Copyable, Sendable {
     var snapshotRecipient: HeartbeatRequest.Recipient?
     /// Which other members this node reaches, while its leader asks for that.
     var reach = ReachProbe()
+    var linkWatch = LinkWatch()
+    var resignations = Resignations()
     /// The term in which this node's leader, which may be itself, has said that it rests; see ``Rest``.
     var restTerm: Term?
     var electionTimer = ElectionTimer()

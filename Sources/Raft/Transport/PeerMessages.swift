@@ -174,6 +174,9 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var snapshotFor: Recipient?
     /// Whether the leader looks for a successor that reaches enough zones; see ``HeartbeatReply/reached``.
     public var asksWhoIsReached = false
+    /// The links that are not known to work, of the leader and of the followers that it hears. Nil before 0.6.0, where
+    /// links are not watched, and in heartbeats that are sent for reads or commits.
+    package var missingLinks: [BrokenLink]?
     /// Whether the leader will send no more heartbeats for as long as nothing happens.
     package var rests = false
     /// A digest of the receiver that differs from that of a majority of the voters.
@@ -236,6 +239,10 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var isWitness = false
     /// The members that the sender reaches, itself among them. Empty unless the heartbeat has asked for that.
     public var reached: [NodeID] = []
+    /// The sender's ``MemberLinks/missing``. Nil unless it watches its links, and the heartbeat has told of the others.
+    package var missingPeers: [NodeID]?
+    /// Whether the sender's disk is slow, or its entries were not stored when it last led.
+    package var declinesLeadership = false
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
     package var wallClock: Int64 = 0
     /// Set if the sender's state is outvoted: it asks for a snapshot that includes this entry.

@@ -527,7 +527,8 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "the rule for copies", in: "Raft/Roles/Leader/Replication/Commitment", with: [.copies]),
         .init(
             "53.4", "leader-without-zones-stays", "A leader that reaches too few zones keeps leading",
-            from: "an earlier release", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones", with: [.copies]),
+            from: "an earlier release", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones",
+            "Raft/Roles/Leader/LeaderRules+Links", with: [.copies]),
         .init(
             "53.5", "change-loses-zone", "A change is accepted after which too few zones answer",
             from: "an earlier release", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones", profile: .churn,
@@ -535,6 +536,7 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "53.6", "successor-without-zones", "Leadership goes back to a preferred member that reaches too few zones",
             from: "the rule for copies", in: "Raft/Roles/Leader/Zones/LeaderRules+Zones",
+            "Raft/Roles/Leader/LeaderRules+Links",
             scenario: "76-preferred-leader-lacks-a-zone"),
         .init(
             "54.1", "rounds-never-longer", "Elections keep their length when answers come too late",

@@ -25,11 +25,12 @@ package final class LeaderPlacement: Sendable {
 
     func check(_ node: RaftNode<some StateMachine>, now: Duration) {
         let status = node.status
+        let steady = status.peers.filter { $0.steadyFor.map { $0 >= steadyInterval } ?? false }
         let observation = (status.role == .leader ? status.configuration : nil).map { configuration in
             LeaderPlacementRules.Observation(
                 now: now, leader: status.id, term: status.currentTerm, last: status.last.index,
                 configuration: configuration,
-                steady: status.peers.filter { $0.steadyFor.map { $0 >= steadyInterval } ?? false }.map(\.id))
+                steady: steady.filter { !$0.wouldLeadWorse }.map(\.id))
         }
         guard let move = rules.withLock({ $0.move(observation) }) else { return }
         logger.notice(

@@ -62,11 +62,18 @@ extension PeerCodec {
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
             var reached = heartbeat.reached.map(\.rawValue)
+            var missing = (heartbeat.missingPeers ?? []).map(\.rawValue)
+            body.has_missing_peers = heartbeat.missingPeers == nil ? 0 : 1
+            body.declines_leadership = heartbeat.declinesLeadership ? 1 : 0
             zone.withUnsafeMutableBufferPointer { zone in
                 if !zone.isEmpty { body.zone = zone.baseAddress }
                 reached.withUnsafeMutableBufferPointer { reached in
                     (body.reached, body.n_reached) = (reached.baseAddress, reached.count)
-                    pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT, to: &bytes)
+                    missing.withUnsafeMutableBufferPointer { missing in
+                        body.missing_peers = missing.baseAddress
+                        body.n_missing_peers = missing.count
+                        pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT, to: &bytes)
+                    }
                 }
             }
         case .snapshot(let snapshot):
@@ -168,6 +175,14 @@ extension PeerCodec {
                 (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
+                reply.declinesLeadership = body.declines_leadership != 0
+                if body.has_missing_peers != 0 {
+                    let missing = UnsafeBufferPointer(start: body.missing_peers, count: body.n_missing_peers)
+                    guard missing.count <= ClusterConfiguration.maximumMemberCount else {
+                        throw refuse("missing peers")
+                    }
+                    reply.missingPeers = missing.map { NodeID($0) }
+                }
                 return .heartbeat(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }

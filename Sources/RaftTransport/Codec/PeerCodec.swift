@@ -95,9 +95,15 @@ package enum PeerCodec {
             body.snapshot_stream = heartbeat.snapshotFor?.stream.rawValue ?? 0
             body.snapshot_least = heartbeat.snapshotFor?.least.rawValue ?? 0
             let stored = heartbeat.stored.flatMap { [$0.node.rawValue, $0.incarnation.rawValue, $0.index.rawValue] }
+            var missing = (heartbeat.missingLinks ?? []).flatMap { [$0.from.rawValue, $0.to.rawValue] }
+            body.has_missing_links = heartbeat.missingLinks == nil ? 0 : 1
             stored.withUnsafeBufferPointer { stored in
                 (body.stored, body.n_stored) = (UnsafeMutablePointer(mutating: stored.baseAddress), stored.count)
-                pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT, to: &bytes)
+                missing.withUnsafeMutableBufferPointer { missing in
+                    body.missing_links = missing.baseAddress
+                    body.n_missing_links = missing.count
+                    pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT, to: &bytes)
+                }
             }
         case .timeoutNow(let timeout):
             var body = Raft__Peer__V1__TimeoutNowRequest()
@@ -219,6 +225,11 @@ package enum PeerCodec {
                         StoredIndex(
                             node: NodeID(body.stored[at]), incarnation: Incarnation(rawValue: body.stored[at + 1]),
                             index: LogIndex(body.stored[at + 2])))
+                }
+                if body.has_missing_links != 0 {
+                    heartbeat.missingLinks = stride(from: 0, to: body.n_missing_links - 1, by: 2).map { at in
+                        BrokenLink(from: NodeID(body.missing_links[at]), to: NodeID(body.missing_links[at + 1]))
+                    }
                 }
                 if body.outvoted_index != 0 {
                     heartbeat.outvoted = StateDigest(index: LogIndex(body.outvoted_index), value: body.outvoted_digest)

@@ -45,6 +45,7 @@ final class Desk<Rules: RoleRules> {
     ) {
         self.rules = rules
         var settings = Configuration(id: me)
+        settings.environment.watchesLinks = false
         configure(&settings)
         var membership = MembershipHistory()
         if let voters {

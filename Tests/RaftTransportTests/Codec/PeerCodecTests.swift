@@ -137,6 +137,7 @@ struct PeerCodecTests {
         heartbeat.snapshotFor = .init(node: 8, stream: StreamID(rawValue: 9), least: 0)
         heartbeat.outvoted = StateDigest(index: 7, value: .max)
         heartbeat.asksWhoIsReached = true
+        heartbeat.missingLinks = [BrokenLink(from: 2, to: 300)]
         heartbeat.stored = (1...255).map {
             StoredIndex(node: NodeID($0), incarnation: Incarnation(rawValue: .max - $0), index: LogIndex($0 << 40))
         }
@@ -152,6 +153,8 @@ struct PeerCodecTests {
                     takesPassedOn: flag)
                 reply.neededState = 7
                 reply.pauseMilliseconds = 450
+                reply.missingPeers = flag ? [2, 300] : []
+                reply.declinesLeadership = flag
                 reply.isWitness = !flag
                 reply.digest = StateDigest(index: 6, value: 7)
                 reply.digest?.scope = flag ? 8 : 0

@@ -24,6 +24,12 @@ extension FollowerRules {
         if state.awaitedTurn != nil { noteNeed(message, &state) }
         if earlyPreVotes.hold(message, state) { return .stay }
         if case .reply(.readIndex(let reply), let from) = message {
+            // Its term is ignored. A member that is cut off from the leader must not depose it this way.
+            if LinkWatch.isAnswer(reply) {
+                state.linkWatch.noteAnswer(from: from)
+                state.unreachable.recordContact(from)
+                return .stay
+            }
             state.reach.note(reply, from: from, now: state.now)
         }
         if let transition = TermGate.check(

@@ -112,6 +112,15 @@ struct FollowerRules: RoleRules {
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {
         reads.fail("this node no longer follows a leader", state, &effects)
         earlyPreVotes.answerAll(&state, &effects)
+        state.linkWatch = LinkWatch()
+    }
+
+    func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {
+        status.endLeadership()
+        // The first report must not wait: a member without one counts as an earlier release, whose links are trusted.
+        guard withPeers || status.links == nil else { return }
+        status.links = state.linkWatch.links
+        status.missingLinks = state.linkWatch.missingLinks(in: state.currentTerm)
     }
 
     /// The log writer answers the leader itself, and nothing more can be applied before the leader's next message.

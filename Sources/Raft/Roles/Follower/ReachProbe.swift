@@ -9,7 +9,7 @@ struct ReachProbe: Sendable {
     private static let id: UInt64 = 0
     /// The members that answered this node but stored nothing when it last led, and until when they count as not reached.
     private var stalledUntil: [NodeID: Instant] = [:]
-    private static let stallMemory = Duration.seconds(60)
+    static let stallMemory = Duration.seconds(60)
 
     /// Whether to leave a request unanswered because it is a probe and this node's disk hangs. Another leader would not
     /// help then, so the answers end before the leader regards this node as absent.

@@ -139,11 +139,13 @@ extension LeaderRules {
                 target: transfer.target, isTold: transfer.isSent,
                 lag: position(of: transfer.target).map { progress[$0].lag(behind: last) } ?? 0)
         }
+        status.links = links(state)
         status.peers = progress.map { peer in
             var shown = PeerStatus(peer, last: last, now: state.now)
             if peer.facts.isIncompatible {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
+            shown.wouldLeadWorse = wouldLeadWorse(peer, state)
             return shown
         }
         if let configuration = state.membership.current {

@@ -31,6 +31,7 @@ extension LeaderRules {
             case .isPreferred: ", which is preferred as leader"
             case .isFull: ", which has room for more entries"
             case .lacksCopies: ", which reaches enough members for the copies of each write"
+            case .reachesMore: ", which reaches more voters"
             case .isSlow: ", whose disk is faster"
             case .lacksSnapshot: ", because this node cannot make a snapshot for a member that needs one"
             case .differs: ", because the state of this node differs from that of most members"
@@ -139,7 +140,7 @@ extension LeaderRules {
         state.membership.current?.preference(of: peer).rank ?? 0
     }
 
-    private func successors(
+    func successors(
         _ state: borrowing NodeState, where isWanted: (LeadershipPreference) -> Bool
     ) -> [Progress] {
         guard let configuration = state.membership.current else { return [] }
@@ -153,16 +154,19 @@ extension LeaderRules {
         return found
     }
 
+    func mayTransferUnasked(_ state: borrowing NodeState) -> Bool {
+        transfer == nil && !state.isStopping && membershipWork.stepDownDeadline == nil
+            && state.commitIndex >= openingIndex && state.isConfigurationCommitted
+            && state.membership.current?.isJoint == false
+    }
+
     /// Transfers leadership to a more suitable member. A leader without room for more entries moves it to a member with
     /// room; one with a slow disk to a fast one; one whose state differs or that should never lead moves it to any other; an ordinary one moves it to a steady
     /// preferred member.
-    /// It never moves between members of equal rank or to a member without room, so it cannot move back and forth.
+    /// A preference never moves it between members of equal rank, or to a member that would have to pass it on again.
     /// Called once per heartbeat.
     mutating func transferToPreferred(_ state: borrowing NodeState, _ effects: inout Effects) {
-        guard transfer == nil, !state.isStopping, membershipWork.stepDownDeadline == nil,
-            state.commitIndex >= openingIndex,
-            state.isConfigurationCommitted, state.membership.current?.isJoint == false
-        else { return }
+        guard mayTransferUnasked(state) else { return }
         let settings = state.settings
         let isWaiting =
             leadership.failedAt.map { state.now - $0 < state.timing.electionTimeout.upperBound * 3 } ?? false
@@ -204,7 +208,7 @@ extension LeaderRules {
     }
 
     /// Starts an automatic transfer to the best of the wanted voters, once it is known to reach enough zones.
-    private mutating func passIfPossible(
+    mutating func passIfPossible(
         _ cause: LeadershipTransfer.Cause, includesNever: Bool = false, _ state: borrowing NodeState,
         _ effects: inout Effects, to isSuited: (Progress) -> Bool
     ) {
@@ -220,6 +224,7 @@ extension LeaderRules {
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
             (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
+                && !(cause == .isPreferred && wouldLeadWorse(peer, state))
         }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }
@@ -263,7 +268,7 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .lacksCopies, .isSlow, .differs, .lacksSnapshot:
+        case .neverLeads, .isPreferred, .isFull, .lacksCopies, .reachesMore, .isSlow, .differs, .lacksSnapshot:
             leadership.failedAt = state.now
         case .asked, .stopping: break
         }

@@ -264,6 +264,7 @@ struct LeaderRules: RoleRules {
         }
         repairStates(&state, &effects)
         transferToPreferred(state, &effects)
+        transferToBetterConnected(&state, &effects)
         state.compareState(&effects)
         return .stay
     }

@@ -13,6 +13,8 @@ struct LeadershipTransfer: Sendable {
         case isFull
         /// Too few voters or zones store this node's entries, and the target reaches enough.
         case lacksCopies
+        /// The target reaches more voters than this node.
+        case reachesMore
         /// This node's disk is slow, and a quorum has fast ones.
         case isSlow
         /// This node's state differs from that of most members.
@@ -38,6 +40,8 @@ struct LeadershipWork: Sendable {
     var timers = DerivedTimers()
     /// When the last automatic transfer failed. The next one waits for a while.
     var failedAt: Instant?
+    /// Since when another voter has reached more voters than this leader.
+    var worseConnectedSince: Instant?
     /// Why each learner that is ready could not be promoted, so that each reason is logged once.
     var unpromoted: [(learner: NodeID, reason: String)] = []
     /// Whether the log has said that acknowledged writes are on fewer disks than usual.

@@ -69,6 +69,8 @@ extension LeaderRules {
             progress[at].facts.isBacklogged = reply.isBacklogged
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
+            progress[at].facts.declinesLeadership = reply.declinesLeadership
+            if let missing = reply.missingPeers { progress[at].facts.missingPeers = missing }
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):
@@ -189,7 +191,10 @@ extension LeaderRules {
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,
             freshMark: progress[at].marks.fresh.mark, freshIndex: progress[at].marks.fresh.index)
         heartbeat.asksWhoIsReached = survey.isOpen
-        if tellsStored { heartbeat.stored = state.storedIndexes.list }
+        if tellsStored {
+            heartbeat.stored = state.storedIndexes.list
+            heartbeat.missingLinks = missingLinks(state)
+        }
         heartbeat.rests = rest?.firstRound != nil
         heartbeat.outvoted = losingDigest(of: progress[at].peer, state)
         heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)

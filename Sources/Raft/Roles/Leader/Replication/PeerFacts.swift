@@ -18,6 +18,8 @@ struct PeerFacts: Sendable {
     var neededState: LogIndex?
     /// See ``HeartbeatReply``.
     var isBacklogged = false
+    var missingPeers: [NodeID]?
+    var declinesLeadership = false
     var pauseMilliseconds: UInt16 = 0
     var capacity: UInt64 = 0
 
@@ -26,5 +28,6 @@ struct PeerFacts: Sendable {
         if successor != incarnation { successor = nil }
         self.versions = versions
         question = nil
+        missingPeers = nil
     }
 }

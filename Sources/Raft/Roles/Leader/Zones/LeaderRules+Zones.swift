@@ -40,7 +40,7 @@ extension LeaderRules {
     /// Passes leadership on if too few voters or zones store this leader's entries, and another voter reaches enough. If
     /// nobody does, it stays: a new leader could not even serve reads. Called once per heartbeat.
     ///
-    /// - Returns: Whether to step down, because only voters that this leader cannot reach could commit.
+    /// - Returns: Whether to step down, because only voters that do not get this leader's entries could commit.
     mutating func seekBetterLeader(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
         survey.expire(now: state.now)
         guard let configuration = state.membership.current, transfer == nil, !state.isStopping,
@@ -69,7 +69,7 @@ extension LeaderRules {
             return !copies.keepsData(reporter) && others.contains(where: candidates.contains)
                 && copies.suffice(others.contains)
         }
-        guard successor != nil || blocksOthers else {
+        guard successor != nil || blocksOthers || couldCommitAlone(reports, copies) else {
             survey.alternativeSince = nil
             return false
         }
@@ -84,6 +84,7 @@ extension LeaderRules {
             copies.keepsData(id) && copies.isAbsent(id) && !copies.isSilent(id) && !unable.contains(id)
         }
         state.reach.noteStalled(stalled, now: state.now)
+        if !stalled.isEmpty { state.resignations.note(now: state.now, decliningFor: ReachProbe.stallMemory) }
         guard let successor else {
             let reasons = [silentVoters(state)].filter { !$0.isEmpty } + stalled.map { "node \($0) stores nothing" }
             effects.warn(
@@ -93,6 +94,21 @@ extension LeaderRules {
         }
         pass(to: successor, .lacksCopies, nil, state, &effects)
         return false
+    }
+
+    /// Whether a voter that gets only heartbeats reaches enough members without this leader. No transfer to it can
+    /// succeed, and the heartbeats keep it from campaigning.
+    private func couldCommitAlone(_ reports: [NodeID: [NodeID]], _ copies: DataCopies) -> Bool {
+        progress.contains { peer in
+            let id = peer.peer
+            guard let reached = reports[id], reached.contains(id), copies.keepsData(id), copies.isAbsent(id),
+                !peer.facts.declinesLeadership
+            else { return false }
+            // A snapshot may take long, and would begin again under another leader.
+            if case .snapshot = peer.state { return false }
+            // If the voter's own disk hangs, the others do not report it as reached.
+            return copies.suffice { $0 != copies.me && reached.contains($0) && reports[$0]?.contains(id) != false }
+        }
     }
 
     /// Whether a successor would meet the policy. Otherwise it would only pass leadership back. A release that does not
