@@ -24,10 +24,13 @@ evict() {
 kubectl wait -n "$namespace" statefulset/raft --for="jsonpath={.status.observedGeneration}=$(get statefulset/raft .metadata.generation)"
 revision=$(get statefulset/raft .status.updateRevision)
 pods=$(kubectl get pods -n "$namespace" -l app.kubernetes.io/name=raft -o name)
-# Pods that are not ready come first, and all at once: none can get ready without a majority. The budget would refuse them.
+# Pods that are not ready come first; the budget would refuse them. If none is ready they go all at once, because none can get
+# ready without a majority. Otherwise the majority may need them, as it needs one of two pods with a broken link.
+up=$(for pod in $pods; do if isReady "$pod"; then echo "$pod"; fi; done)
 down=$(for pod in $pods; do if isDown "$pod"; then echo "$pod"; fi; done)
 for pod in $down; do
     if ! isNew "$pod" && isDown "$pod"; then kubectl delete -n "$namespace" "$pod" --wait=false; fi
+    if [ -n "$up" ]; then await "$pod"; fi
 done
 for pod in $down; do await "$pod"; done
 for pod in $pods; do

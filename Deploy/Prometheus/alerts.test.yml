@@ -278,6 +278,17 @@ tests:
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="b",job="raft",kind="node",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="b",job="raft",kind="intermediate",severity="critical"}', value: 1 }
 
+  - name: One direction of a link is broken
+    interval: 1m
+    input_series:
+      - { series: 'raft_link_is_broken{job="raft",instance="b",peer="3"}', values: "1x20" }
+      - { series: 'raft_link_is_broken{job="raft",instance="c",peer="2"}', values: "0x20" }
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 11m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftLinkBroken",alertstate="firing",instance="b",job="raft",peer="3",severity="warning"}', value: 1 }
+
   - name: One member's backups fail, and in another cluster nobody makes any
     interval: 4m
     input_series:

@@ -60,6 +60,14 @@ groups:
           summary: "A member of {{ $labels.job }} lacks data or its vote"
           description: "Stop no other member. `raft status` or `raft group list` says why it does not get on."
 
+      - alert: RaftLinkBroken
+        expr: raft_link_is_broken == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not reach member {{ $labels.peer }} of {{ $labels.job }}"
+          description: "If that member runs, repair the route or the firewall between the two. Until then, the failure of a third member can stop the cluster."
+
       - alert: RaftGroupsMisplaced
         expr: sum by (job) (raft_groups_misplaced) > 0
         for: 30m

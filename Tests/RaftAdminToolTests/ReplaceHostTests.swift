@@ -40,7 +40,7 @@ struct ReplaceHostTests {
                 change(&list.replicas[0], id)
                 return ("host:\(id)", .success(list))
             }
-            return try StopRules.obstacle(toStopping: 3, in: GroupTable(answers))
+            return GroupTable(answers).refusal(ofStopping: [3])
         }
         #expect(try obstacle { _, _ in } == nil)
         #expect(try obstacle { $0.isLacking = $1 == 2 }?.contains("1 would be left") == true)
@@ -48,13 +48,13 @@ struct ReplaceHostTests {
     }
 
     @Test("A group that is only just being created keeps no host from stopping")
-    func passingGroups() throws {
+    func passingGroups() {
         func table(_ name: String, on ids: [NodeID] = [1, 2, 3]) -> GroupTable {
             GroupTable(ids.map { host($0, [name: [1, 2, 3]]) })
         }
-        #expect(try StopRules.obstacle(toStopping: 3, in: table("b"), after: table("a")) == nil)
-        #expect(try StopRules.obstacle(toStopping: 3, in: table("a"), after: table("a")) != nil)
-        #expect(try StopRules.obstacle(toStopping: 3, in: table("b", on: [1, 3]), after: table("a")) != nil)
+        #expect(table("b").refusal(ofStopping: [3], after: table("a")) == nil)
+        #expect(table("a").refusal(ofStopping: [3], after: table("a")) != nil)
+        #expect(table("b", on: [1, 3]).refusal(ofStopping: [3], after: table("a")) != nil)
     }
 
     @Test("It selects lost replicas, interrupted repairs, and groups of which no replica runs")

@@ -70,6 +70,9 @@ struct GroupTable {
 
     var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
 
+    /// The broken links between the hosts that have answered.
+    var brokenLinks: [BrokenLink] { BrokenLink.among(lists.map { ($0.host, $0.unreachableHosts) }) }
+
     func endpoint(of host: NodeID) -> String? { hosts.first { (try? $0.result.get().host) == host }?.endpoint }
 
     // MARK: Asking
@@ -186,8 +189,9 @@ struct GroupTable {
         let more = rows.count > limit ? "; --limit 0 prints all" : ""
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
+        let links = BrokenLink.sentences(brokenLinks, noun: "host").map { $0 + "\n" }.joined()
         let parts = [
-            top.text(color: color), backupNotes + trustNotes, aside.prefix(limit).joined(),
+            top.text(color: color), links, backupNotes + trustNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
@@ -247,6 +251,7 @@ struct GroupTable {
         let differences = JSON.array(safeguards.notes.map { .string($0) })
         return .object([
             .init("hosts", .array(hosts)), .init("groups", .array(groups)), .init("differences", differences),
+            .init("brokenLinks", .array(brokenLinks.map(\.json))),
         ])
     }
 }

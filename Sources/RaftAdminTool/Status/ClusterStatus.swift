@@ -32,6 +32,11 @@ package struct ClusterStatus: Hashable {
     /// The members whose state differs from that of the others, as reported by the leader.
     package var differing: [UInt64] { leading?.differingMembers.map(\.rawValue) ?? [] }
 
+    /// The broken links between the nodes that have answered.
+    var brokenLinks: [BrokenLink] {
+        BrokenLink.among(nodes.compactMap(\.status).map { ($0.id, $0.links?.unreached ?? []) })
+    }
+
     /// The leader's answer.
     package var leading: MemberStatus? {
         nodes.compactMap(\.status).first { $0.id.rawValue == leader && $0.role == "leader" }
@@ -139,6 +144,7 @@ package struct ClusterStatus: Hashable {
             .init("space", space?.json ?? .null),
             .init("permissions", permissions?.json ?? .null),
             .init("copies", leading?.copies?.json ?? .null),
+            .init("brokenLinks", .array(brokenLinks.map(\.json))),
         ]
         return .object(fields + (leading?.application?.fields ?? []))
     }
@@ -241,6 +247,14 @@ package struct ClusterStatus: Hashable {
         }
     }
 
+    /// Names the broken links, and the voters that are needed meanwhile: the leader's tolerance counts only its own links.
+    private var linkNotes: [String] {
+        let notes = BrokenLink.sentences(brokenLinks, noun: "node")
+        guard !notes.isEmpty, let leading, failureTolerance ?? 0 > 0 else { return notes }
+        let needed = leading.members.filter { $0.isVoter && refusal(ofStopping: [$0.id]) != nil }.map(\.id)
+        return needed.isEmpty ? notes : notes + ["until that is repaired, \(needed.named) must not stop or fail"]
+    }
+
     /// Further lines below the table.
     var notes: [String] {
         var notes = leaderNote.map { [$0] } ?? []
@@ -251,6 +265,7 @@ package struct ClusterStatus: Hashable {
                     ? "too few voters can store entries"
                     : Self.note(ofTolerance: count, zones: leading.policy.durableZones))
         }
+        notes += linkNotes
         if let warning = leading?.copies?.warning { notes.append(warning) }
         if !differing.isEmpty {
             let list = differing.map { "node \($0)" }.joined(separator: ", ")

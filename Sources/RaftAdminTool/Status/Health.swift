@@ -5,8 +5,8 @@ struct Health: ParsableCommand {
         abstract: "Ask the node on this machine whether it is ready; needs no certificate.",
         discussion: """
             Asks at the socket that --health names. A node or a host is ready once it holds all its data and votes, so that the \
-            next member may be stopped. It is not ready while it starts, catches up, waits for its vote, hears no leader, or \
-            has a full disk.
+            next member may be stopped. It is not ready while it starts, catches up, waits for its vote, hears no leader, \
+            has a full disk, or follows with a broken link that keeps another node from stopping.
 
             Exit codes:
               0 ready; with --serving: it serves; with --live: it answers

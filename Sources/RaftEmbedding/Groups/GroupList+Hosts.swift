@@ -10,6 +10,7 @@ extension GroupList {
         self.init(host: host.id)
         hasMore = names.count > Self.pageCount
         addresses = status.addresses.map { MemberAddress($0).client }
+        unreachableHosts = status.unreachableHosts
         problem = status.problem
         zone = host.template.zone
         placesGroups = host.placesGroups

@@ -10,6 +10,7 @@ struct HostStore<Node: ServingNode>: ServedStore {
     func makeScrubber() -> (scrubber: Scrubber, disk: any Loop) { (host.makeScrubber(), disk) }
 
     var nodeStatus: NodeStatus? { nil }
+    var links: MemberLinks { MemberLinks(unreached: host.status.unreachableHosts) }
     var access: (any AccessSource)? { nil }
 
     var gauges: [String: Double] {

@@ -39,6 +39,7 @@ enum MetricHelp {
         "raft_watches": "The watches that this node serves.",
         "raft_revision": "The revision of the last change that this node has applied.",
         "raft_resident_memory_bytes": "The memory of the process that is in RAM: anonymous, or mapped from a file.",
+        "raft_link_is_broken": "1 if this member gets no answers from the peer.",
         "raft_peer_round_trip_seconds": "On the leader: the shortest recent round trip to a member that it reaches.",
         "raft_timers": "On the leader: the timers that an application has set.",
         "raft_pending_effects": "On the leader: the effects of an application that are not known to be done.",

@@ -38,7 +38,9 @@ package struct ReadinessRules {
         case .node(let failure, let status):
             let serving = refusal(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved)
             let shortage = status.logShortage.map { "its disk is full: \($0.message)" }
-            return Readiness(serving: serving, ready: serving ?? failure?.message ?? status.lackOfVote ?? shortage)
+            let own = serving ?? failure?.message ?? status.lackOfVote ?? shortage
+            let link = StopRules.Group(seenBy: status).flatMap { StopRules.unreadiness(of: status.id, in: $0) }
+            return Readiness(serving: serving, ready: own ?? link)
         // A host sends the callers of a group that it lacks to another one.
         case .host(let problem, let stalled, let lack):
             let serving = problem ?? stalled.min().map { "the state machine of group \($0) applies nothing" }

@@ -77,6 +77,16 @@ final class ServerMetrics: Sendable {
         }
     }
 
+    /// Replaces the links, so that none remains of a member that is gone.
+    func note(_ links: MemberLinks) {
+        let label = "raft_link_is_broken"
+        backend.removeMeters(label: label)
+        for peer in links.reached + links.unreached {
+            Meter(label: label, dimensions: [("peer", "\(peer)")], factory: backend)
+                .set(links.unreached.contains(peer) ? 1 : 0)
+        }
+    }
+
     /// Records the state machine's own figures for the next page.
     func note(_ gauges: [String: Double]) {
         for (name, value) in gauges { Meter(label: "raft_" + name, factory: backend).set(value) }

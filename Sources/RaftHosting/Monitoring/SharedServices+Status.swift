@@ -45,6 +45,7 @@ extension SharedServices {
         metrics.noteMemory(server.memoryUse)
         metrics.note(activity.gauges)
         metrics.note(store.gauges)
+        metrics.note(store.links)
         let page = metrics.page(
             store.nodeStatus, certificates.status, connectionCount: server.connectionCount,
             logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backupStatus,
@@ -108,6 +109,7 @@ extension MemberStatus {
             transfer: status.transfer.map { Transfer(target: $0.target, isTold: $0.isTold, lag: $0.lag) },
             logShortage: status.logShortage?.message, stopReason: status.stopReason?.message)
         copies = status.copies
+        links = status.links
         repairs = status.repairs
         differingMembers = status.differingMembers
         comparedIndex = status.comparedIndex

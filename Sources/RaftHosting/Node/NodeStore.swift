@@ -18,6 +18,7 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     }
 
     var nodeStatus: NodeStatus? { node.status }
+    var links: MemberLinks { node.status.links ?? MemberLinks() }
     var access: (any AccessSource)? { own.access }
     var gauges: [String: Double] {
         let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }

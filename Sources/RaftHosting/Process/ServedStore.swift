@@ -10,6 +10,7 @@ package protocol ServedStore: Sendable {
 
     /// Nil for a host.
     var nodeStatus: NodeStatus? { get }
+    var links: MemberLinks { get }
     /// Further metrics, by their names without `raft_`.
     var gauges: [String: Double] { get }
     /// Nil unless the store has keys and values.

@@ -57,6 +57,7 @@ extension MemberStatus: MappedMessage {
         field.message(&safeguards, &message.safeguards)
         field.message(&certificates, &message.certificates)
         field.message(&application, &message.application)
+        field.message(&links, &message.links)
         field(&comparedIndex, &message.compared_index)
         field.list(&differingMembers, &message.differing_members, &message.n_differing_members)
     }
@@ -124,6 +125,15 @@ private struct PolicyMessage: MappedMessage {
 extension ClusterVersion {
     fileprivate mutating func map(_ number: inout UInt32, _ field: FieldMapper) {
         self = max(ClusterVersion(rawValue: field.clamped(rawValue, &number)), .first)
+    }
+}
+
+extension MemberLinks: MappedMessage {
+    package static let format = MessageFormat(raft__admin__v1__links__init, Self())
+    package mutating func map(_ message: inout Raft__Admin__V1__Links, _ field: FieldMapper) {
+        field.list(&reached, &message.reached, &message.n_reached)
+        field.list(&unreached, &message.unreached, &message.n_unreached)
+        field.list(&untested, &message.untested, &message.n_untested)
     }
 }
 

@@ -89,6 +89,8 @@ package struct GroupList: Hashable, MappedMessage {
     package var replicas: [Replica] = []
     package var hasMore = false
     package var addresses: [String] = []
+    /// The hosts that do not answer this one. Empty before 0.6.0.
+    package var unreachableHosts: [NodeID] = []
     /// Why the host makes no progress.
     package var problem: String?
     /// The folder and the reason of each replica that was set aside.
@@ -114,6 +116,7 @@ package struct GroupList: Hashable, MappedMessage {
         field(&hasMore, &message.has_more)
         addresses.removeAll(where: \.isEmpty)
         field.list(&addresses, &message.addresses, &message.n_addresses)
+        field.list(&unreachableHosts, &message.unreachable_hosts, &message.n_unreachable_hosts)
         field(&problem, &message.problem)
         field.list(&setAside, &message.set_aside, &message.n_set_aside)
         field.message(&backups, &message.backups)

@@ -46,7 +46,7 @@ struct ReadinessTests {
         )
     }
 
-    @Test("A node that serves is not ready without its vote, a leader or room")
+    @Test("A node that serves is not ready without its vote, a leader, its links or room")
     func notReady() throws {
         func status(voters: [NodeID], promoting: Bool = false) throws -> NodeStatus {
             var members = [1, 2, 3].map { ClusterConfiguration.Member(id: $0, address: "n:\($0)") }
@@ -62,6 +62,11 @@ struct ReadinessTests {
         let returning = try status(voters: [1, 2], promoting: true)
         #expect(rules.judge(.node(readFailure: nil, returning)) == Readiness(ready: "it waits for its vote"))
         #expect(rules.judge(.node(readFailure: leaderless, voter)) == Readiness(ready: "no leader is known"))
+        voter.leader = leader
+        voter.links = MemberLinks(reached: [2], unreached: [1])
+        voter.missingLinks = []
+        let link = "node 3 does not reach node 1, so node 2 must not stop"
+        #expect(rules.judge(.node(readFailure: nil, voter)) == Readiness(ready: link))
         voter.logShortage = RaftError(.outOfSpace, "no room")
         #expect(rules.judge(.node(readFailure: nil, voter)) == Readiness(ready: "its disk is full: no room"))
     }

@@ -1,0 +1,68 @@
+// Describes the groups on hosts to `StopRules`.
+
+extension GroupTable {
+    /// How many entries a replica may lag behind another that was asked a moment later.
+    private static let maximumLag: UInt64 = 10_000
+
+    /// Returns nil if these hosts may stop together.
+    ///
+    /// - Parameter earlier: if the same hosts have answered then, only groups that stood in the way both times count.
+    func refusal(ofStopping ids: Set<NodeID>, after earlier: GroupTable? = nil) -> String? {
+        var found = refusals(ofStopping: ids)
+        if let earlier, earlier.lists.map(\.host) == lists.map(\.host) {
+            let names = Set(earlier.refusals(ofStopping: ids).map(\.group))
+            found.removeAll { !names.contains($0.group) }
+        }
+        return found.first.map {
+            "group \($0.group): \($0.reason)" + (found.count > 1 ? "; \(found.count) groups need it" : "")
+        }
+    }
+
+    private func refusals(ofStopping ids: Set<NodeID>) -> [(group: String, reason: String)] {
+        let lists = lists
+        var replicas: [NodeID: [String: GroupList.Replica]] = [:]
+        for list in lists {
+            for replica in list.replicas { replicas[list.host, default: [:]][replica.group] = replica }
+        }
+        return rows.compactMap { row in
+            let best = row.replica
+            // A learner may hold the only copy in its zone.
+            let needed = best.voters + (best.durableZones > 1 ? best.learners : [])
+            guard !ids.isDisjoint(with: needed) else { return nil }
+            let members = needed.map { id in
+                Self.describe(id, lists.first { $0.host == id }, replicas[id]?[best.group], beside: best)
+            }
+            var group = StopRules.Group(leader: row.leader, members: members)
+            group.durableZones = Int(clamping: best.durableZones)
+            return StopRules.refusal(ofStopping: ids, in: group, noun: "host").map { (best.group, $0) }
+        }
+    }
+
+    private static func describe(
+        _ id: NodeID, _ host: GroupList?, _ replica: GroupList.Replica?, beside best: GroupList.Replica
+    ) -> StopRules.Member {
+        var member = StopRules.Member(id, isVoter: best.voters.contains(id))
+        member.answers = host != nil
+        member.zone = host?.zone
+        member.unreached = host?.unreachableHosts ?? []
+        guard let replica, replica.generation == best.generation else {
+            member.problem = "it has no replica"
+            return member
+        }
+        let role = NodeRole(rawValue: replica.role)
+        let hasRole = role == .leader || role == (member.isVoter ? .follower : .learner)
+        let lag = best.applied - min(replica.applied, best.applied)
+        // A leader's problem may be about another member, such as the one that is to stop.
+        member.problem = host?.problem ?? (role == .leader ? nil : replica.problem)
+        member.followsLeader = hasRole && replica.term == best.term && replica.leader == best.leader
+        member.isCaughtUp = replica.movingFrom == nil && !replica.isLacking && lag <= maximumLag
+        return member
+    }
+}
+
+extension [GroupList] {
+    /// What `raft member may-stop` says about a host after these answers; nil if it may stop.
+    package func refusal(ofStopping id: NodeID) -> String? {
+        GroupTable(map { ("host \($0.host)", .success($0)) }).refusal(ofStopping: [id])
+    }
+}

@@ -1,0 +1,3 @@
+extension BrokenLink {
+    var json: JSON { .object([.init("from", .number(from.rawValue)), .init("to", .number(to.rawValue))]) }
+}

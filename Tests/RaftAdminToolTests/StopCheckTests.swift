@@ -1,0 +1,98 @@
+import Raft
+import RaftRouting
+import Testing
+
+@testable import RaftAdminTool
+
+@Suite("What nodes and hosts answer decides whether one may stop")
+struct StopCheckTests {
+    /// Node 1 leads. Like earlier releases, none reports links.
+    private func nodes(_ change: (inout [MemberStatus]) -> Void) throws -> ClusterStatus {
+        let ids: [NodeID] = [1, 2, 3]
+        var statuses = ids.map { id in
+            MemberStatus(
+                id: id, cluster: "dev", role: id == 1 ? "leader" : "follower", term: 1,
+                leader: LeaderHint(id: 1, address: nil), last: .zero, commit: 0, applied: 0, snapshot: 0,
+                members: ids.map { .init(id: $0, address: "h:\($0)", isVoter: true) }, peers: [], stopReason: nil)
+        }
+        statuses[0].peers = ids.dropFirst().map { .init(id: $0, matchIndex: 0, isReachable: true, steadyFor: .zero) }
+        statuses[0].failureTolerance = 1
+        change(&statuses)
+        return ClusterStatus(
+            cluster: "dev",
+            answers: try statuses.map { ("h:\($0.id)", .success(try MemberStatus(decoding: $0.encoded()))) })
+    }
+
+    private func hosts(_ change: (inout [GroupList]) -> Void) throws -> GroupTable {
+        var lists = ([1, 2, 3] as [NodeID]).map { id in
+            var replica = GroupList.Replica(of: "a")
+            replica.role = id == 1 ? "leader" : "follower"
+            replica.term = 2
+            replica.leader = 1
+            replica.voters = [1, 2, 3]
+            var list = GroupList(host: id)
+            list.replicas = [replica]
+            return list
+        }
+        change(&lists)
+        return GroupTable(try lists.map { ("h:\($0.host)", .success(try GroupList(decoding: $0.encoded()))) })
+    }
+
+    @Test("Each problem of a node keeps the leader from stopping")
+    func problemsOfNodes() throws {
+        func check(_ text: String, _ change: (inout [MemberStatus]) -> Void) throws {
+            #expect(try nodes(change).refusal(ofStopping: [1])?.contains(text) == true, "\(text)")
+        }
+        #expect(try nodes { _ in }.refusal(ofStopping: [1]) == nil)
+        try check("node 3 does not answer") { $0.removeLast() }
+        try check("full disk") { $0[1].logShortage = "no room" }
+        try check("it failed") { $0[1].stopReason = "it failed" }
+        try check("it starts") { $0[1].unavailableReason = "it starts" }
+        try check("does not follow") { $0[1].leader = nil }
+        try check("node 2 does not reach node 3") { $0[1].links = MemberLinks(untested: [3]) }
+        try check("differs") { $0[0].differingMembers = [2] }
+        try check("is too old") { $0[0].peers[0].incompatibility = "is too old" }
+        try check("stores nothing") { $0[0].peers[0].stall = "stores nothing" }
+        try check("cannot be reached") { $0[0].peers[0] = .init(id: 2, matchIndex: 0, isReachable: false) }
+        try check("catching up") { $0[0].peers[0] = .init(id: 2, matchIndex: 0, isReachable: true) }
+        try check("changing") { $0[0].isJoint = true }
+        try check("every acknowledged write") { $0[0].copies = CopyStatus(holders: [1], usualCount: 2) }
+        try check("every acknowledged write") { for at in 1...2 { $0[0].members[at].isWitness = true } }
+        try check("2 zones") { $0[0].policy.durableZones = 2 }
+    }
+
+    @Test("Each problem of a host or its replica keeps the leader's host from stopping")
+    func problemsOfHosts() throws {
+        func check(_ text: String, _ change: (inout [GroupList]) -> Void) throws {
+            #expect(try hosts(change).refusal(ofStopping: [1])?.contains(text) == true, "\(text)")
+        }
+        #expect(try hosts { _ in }.refusal(ofStopping: [1]) == nil)
+        #expect(try hosts { _ in }.refusal(ofStopping: [2, 3]) != nil)
+        #expect(try hosts { $0[0].replicas[0].problem = "host 3 is down" }.refusal(ofStopping: [3]) == nil)
+        try check("host 3 does not answer") { $0.removeLast() }
+        try check("it hangs") { $0[1].problem = "it hangs" }
+        try check("no room") { $0[1].replicas[0].problem = "no room" }
+        try check("no replica") { $0[1].replicas = [] }
+        try check("no replica") { $0[1].replicas[0].generation = 7 }
+        try check("does not follow") { $0[1].replicas[0].term = 1 }
+        try check("does not follow") { $0[1].replicas[0].leader = nil }
+        try check("does not follow") { $0[1].replicas[0].role = "learner" }
+        try check("catching up") { $0[1].replicas[0].movingFrom = 4 }
+        try check("catching up") { $0[0].replicas[0].applied = .max }
+        try check("host 2 does not reach host 3") { $0[1].unreachableHosts = [3] }
+    }
+
+    @Test("The status and the list of groups name broken links, but none to a member that is down")
+    func shown() throws {
+        let cluster = try nodes {
+            $0[1].links = MemberLinks(unreached: [3, 4])
+            $0[2].links = MemberLinks(unreached: [2], untested: [1])
+        }
+        #expect(cluster.notes.contains("nodes 2 and 3 do not reach each other"))
+        #expect(cluster.notes.contains("until that is repaired, nodes 1, 2 must not stop or fail"))
+        #expect(cluster.json.text.contains(#""brokenLinks":[{"from":2,"to":3},{"from":3,"to":2}]"#))
+        let table = try hosts { $0[1].unreachableHosts = [3, 4] }
+        #expect(table.text(limit: 1, color: false).contains("host 2 does not reach host 3\n"))
+        #expect(table.json(limit: 1).text.contains(#""brokenLinks":[{"from":2,"to":3}]"#))
+    }
+}
