@@ -2786,7 +2786,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__policy__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__certificates__field_descriptors[10] =
+static const ProtobufCFieldDescriptor raft__admin__v1__certificates__field_descriptors[12] =
 {
   {
     "identity",
@@ -2908,6 +2908,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__certificates__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "in_use",
+    11,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Admin__V1__Certificates, n_in_use),
+    offsetof(Raft__Admin__V1__Certificates, in_use),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_revoked",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Certificates, is_revoked),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__certificates__field_indices_by_name[] = {
   3,   /* field[3] = authority_not_after */
@@ -2915,6 +2939,8 @@ static const unsigned raft__admin__v1__certificates__field_indices_by_name[] = {
   8,   /* field[8] = dropped_count */
   7,   /* field[7] = failure_count */
   0,   /* field[0] = identity */
+  10,   /* field[10] = in_use */
+  11,   /* field[11] = is_revoked */
   4,   /* field[4] = list_next_update */
   1,   /* field[1] = not_after */
   9,   /* field[9] = problem */
@@ -2924,7 +2950,7 @@ static const unsigned raft__admin__v1__certificates__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__certificates__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor =
 {
@@ -2934,7 +2960,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__certificates__descriptor =
   "Raft__Admin__V1__Certificates",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Certificates),
-  10,
+  12,
   raft__admin__v1__certificates__field_descriptors,
   raft__admin__v1__certificates__field_indices_by_name,
   1,  raft__admin__v1__certificates__number_ranges,
@@ -4050,7 +4076,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__links__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__links__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[9] =
 {
   {
     "generation",
@@ -4148,8 +4174,21 @@ static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "all_revocations",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Safeguards, all_revocations),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
+  8,   /* field[8] = all_revocations */
   7,   /* field[7] = attempt */
   5,   /* field[5] = audit */
   2,   /* field[2] = authorities */
@@ -4162,7 +4201,7 @@ static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__safeguards__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
 {
@@ -4172,7 +4211,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
   "Raft__Admin__V1__Safeguards",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Safeguards),
-  8,
+  9,
   raft__admin__v1__safeguards__field_descriptors,
   raft__admin__v1__safeguards__field_indices_by_name,
   1,  raft__admin__v1__safeguards__number_ranges,

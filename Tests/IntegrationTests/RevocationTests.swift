@@ -17,7 +17,7 @@ struct RevocationTests {
     }
 
     @Test(
-        "It is sent to one, and holds on a member that was down, on a new one, and after restarts",
+        "It spares a needed member, and holds on a member that was down, on a new one, and after restarts",
         arguments: ["raft", "CounterExample"])
     func everywhere(program: String) async throws {
         let (cluster, files) = (try await ServedCluster(4), FileManager.default)
@@ -36,9 +36,13 @@ struct RevocationTests {
         let own = try await cluster.run("cert", "revoke", "admin-ops.pem", "--context", "only-2.json")
         #expect(own.code == 1 && own.errors.contains("--earlier") && !files.fileExists(atPath: cluster.file("crl.pem")))
         try await cluster.require("cert", "rotate", "--cert", "admin-ops.pem", "--key", "admin-ops-key.pem")
-        let sent = try await cluster.require(
-            "cert", "revoke", "--name", "admin/ops", "--earlier", "--context", "only-2.json")
-        #expect(sent.components(separatedBy: "1 revoked").count == 3, "\(sent)")
+        let patient = ["--context", "only-2.json", "--timeout", "60s"]
+        func revoke(_ arguments: String...) async throws -> Int32 {
+            try await RaftProgram.run(["cert", "revoke"] + arguments + patient, in: cluster.directory.path).code
+        }
+        #expect(try await revoke("--name", "peer/2") == 1, "node 2 is needed while node 3 is down")
+        #expect(!files.fileExists(atPath: cluster.file("crl.pem")))
+        #expect(try await revoke("--name", "admin/ops", "--earlier") == 4, "node 3 has not answered")
         #expect(try await !isAdmitted(at: 2, cluster, probe))
         try await eventually("node 1 has stored the list") {
             files.fileExists(atPath: cluster.file("data-1/revocations"))
@@ -54,9 +58,26 @@ struct RevocationTests {
             files.fileExists(atPath: cluster.file("data-4/revocations"))
         }
         for id in 1...4 { try await cluster.stop(id) }
+        // A revocation does not depend on its list.
+        for name in ["data-4/revocations", "data-4.revocations"] { try files.removeItem(atPath: cluster.file(name)) }
         try await cluster.start(4, data: "data-4", options: hosts)
         #expect(try await !isAdmitted(at: 4, cluster, probe))
         try await cluster.require("cert", "reload", "--context", "only-4.json")
+    }
+
+    @Test("A list that was written without the cluster is checked when it is sent, and reaches the revoked member")
+    func forced() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("cert", "revoke", "peer-1.pem")
+        let refused = try await cluster.run("cert", "revoke", "--context", ".", "--timeout", "60s")
+        #expect(refused.code == 1 && refused.errors.contains("--force"), "\(refused.errors)")
+        let sent = try await cluster.require("cert", "revoke", "--context", ".", "--timeout", "60s", "--force")
+        #expect(sent.contains("its own certificate"), "\(sent)")
+        try await cluster.stop(1)
+        let alone = try await cluster.run("cert", "revoke", "client-app.pem", "--context", ".", "--timeout", "300ms")
+        #expect(alone.code == 4 && alone.text.contains("2 revoked"), "\(alone.errors)")
     }
 
     @Test("The status names members whose safeguards differ, and the generation")

@@ -193,6 +193,40 @@ struct BundleTests {
         #expect(serials.count == 2 && !serials.contains(current))
     }
 
+    @Test("A certificate is not installed if its own bundle or the installed lists revoke it")
+    func revokedCertificate() async throws {
+        let stale = try bundle("a")
+        try await revoke("--name", "peer/1", "--name", "admin/ops")
+        for name in ["a", "operator"] { #expect(refusal { try install(name, replacing: true) }.contains("is revoked")) }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: directory.file("etc/raft")).isEmpty)
+        _ = try folder.update(settings: [], renewingFor: 1)
+        try install("a")
+        #expect(refusal { _ = try system.install(stale, start: nil, replacing: true) }.contains("is revoked"))
+    }
+
+    @Test(
+        "A changed address reaches the context and the bundles, and the certificate at its renewal",
+        arguments: [false, true])
+    func changedAddress(renewsLater: Bool) throws {
+        try write("prod/cluster.json", try text("prod/cluster.json").replacing("10.0.0.1", with: "10.0.0.9"))
+        var warnings: [String] = []
+        if renewsLater { _ = try folder.update(settings: [], renewingFor: nil) { warnings.append($0) } }
+        _ = try folder.update(settings: [], renewingFor: 1) { warnings.append($0) }
+        #expect(warnings.count == (renewsLater ? 1 : 0))
+        #expect(try CertificateInfo.inspect(folder.file("peer-1.pem")).ips == ["10.0.0.9"])
+        #expect(try ClusterContext.load(folder.path).endpoints == ["10.0.0.9:7001", "b.example:8001", "[::1]:7001"])
+        #expect(try bundle("b").members == "1=10.0.0.9:7001,2=b.example:8001,3=[::1]:7001")
+    }
+
+    @Test("An address is free only once its machine is removed")
+    func takenAddress() throws {
+        for machine in ["d=10.0.0.1", "d=d:1+B.example:8001"] {
+            #expect(refusal { _ = try folder.add(machine, id: nil, isWitness: false, days: 1) }.contains("both have"))
+        }
+        _ = try folder.remove("a")
+        _ = try folder.add("d=10.0.0.1", id: nil, isWitness: false, days: 1)
+    }
+
     @Test("A removed machine leaves the context, stays revocable, and its id is not used again")
     func removal() async throws {
         #expect(try folder.remove("c").machine.id == 3)

@@ -239,10 +239,20 @@ struct  Raft__Admin__V1__Certificates
    * Problems that need an operator's attention; empty when there are none.
    */
   char *problem;
+  /*
+   * Since 0.6.0. The certificates and intermediates that its listeners present. Each is the SHA-256 hash of the issuer's
+   * public key, a space and the serial number, in hex.
+   */
+  size_t n_in_use;
+  char **in_use;
+  /*
+   * Since 0.6.0. Whether it knows that one of those is revoked.
+   */
+  protobuf_c_boolean is_revoked;
 };
 #define RAFT__ADMIN__V1__CERTIFICATES__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__certificates__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0,NULL, 0 }
 
 
 /*
@@ -559,10 +569,14 @@ struct  Raft__Admin__V1__Safeguards
    * The highest --attempt of the restores that have led to this generation.
    */
   uint32_t attempt;
+  /*
+   * Since 0.6.0. Like revocations, but with those that none of its lists names any more.
+   */
+  char *all_revocations;
 };
 #define RAFT__ADMIN__V1__SAFEGUARDS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__safeguards__descriptor) \
-    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0 }
+    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
 
 
 /*

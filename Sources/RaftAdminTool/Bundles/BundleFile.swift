@@ -13,6 +13,8 @@ struct BundleFile: Codable, Hashable {
     static let membersAuthority = "members.pem"
     /// The files in which revocation lists follow the authorities. Earlier releases ignore them there.
     static let trustFiles = ["ca.pem", membersAuthority]
+    /// The certificates that the holder of a bundle presents.
+    static let certificateFiles = ["node.pem", "member.pem", "admin-ops.pem", "client-app.pem"]
     static let operatorFiles = [
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]

@@ -81,18 +81,22 @@ struct BundleFolder {
     func update(settings: [String], renewingFor days: Int?, warn: (String) -> Void = { Console.error($0) }) throws
         -> [(machine: BundlePlan.Machine, end: Int64)]
     {
-        try changing { plan, _ in
+        try changing { plan, context in
             try plan.set(settings)
+            noteMoves(&plan, &context)
             let own = try plan.machines.map { try pairs(of: $0, plan) }
             let needed = own.joined() + ["admin-ops", "client-app"].map { pair($0) }
             if let days {
-                for pair in needed + [pair("metrics-prometheus")] where pair.exists {
-                    let folder = try AuthorityFolder(certificate: pair.ca, key: pair.caKey)
-                    if let warning = try folder.rotate(certificate: pair.certificate, key: pair.key, days: days).warning
-                    {
-                        warn(warning)
-                    }
+                for (machine, pairs) in zip(plan.machines, own) {
+                    for pair in pairs { try renew(pair, of: machine, days: days, warn: warn) }
                 }
+                for name in ["admin-ops", "client-app", "metrics-prometheus"] {
+                    try renew(pair(name), of: nil, days: days, warn: warn)
+                }
+                plan.noteRenewal()
+            }
+            for machine in plan.machines where machine.formerHosts ?? machine.hosts != machine.hosts {
+                warn("the certificate of machine \(machine.name) is for its earlier address; --renew replaces it")
             }
             for (machine, pairs) in zip(plan.machines, own) {
                 for pair in pairs.dropFirst() where !pair.exists {
@@ -102,11 +106,38 @@ struct BundleFolder {
             for pair in needed { try check(pair, cluster: plan.cluster) }
             return try zip(plan.machines, own).map { machine, pairs in
                 let earlier: BundleFile? = try? read(machine.name + ".bundle")
-                let bundle = try bundle(for: machine, of: plan, members: earlier?.members, pairs.map { try $0.read() })
+                let bundle = try bundle(
+                    for: machine, of: plan, members: earlier?.members.map(plan.withCurrentAddresses),
+                    pairs.map { try $0.read() })
                 try write(bundle, to: machine.name + ".bundle")
                 return (machine, try pairs.map { try CertificateInfo.inspect($0.certificate).notAfter }.min() ?? 0)
             }
         }
+    }
+
+    /// Finds the addresses that were changed in `cluster.json` since the bundles were written.
+    private func noteMoves(_ plan: inout BundlePlan, _ context: inout ClusterContext) {
+        var newEndpoints: [String: String] = [:]
+        for (place, machine) in plan.machines.enumerated() {
+            let bundle: BundleFile? = try? read(machine.name + ".bundle")
+            guard let address = bundle?.settings?["RAFT_ADVERTISE"], address != machine.address else { continue }
+            let former = plan.noteMove(ofMachineAt: place, from: address)
+            newEndpoints[former] = machine.endpoint
+        }
+        // The operator may have added the new address already.
+        var seen: Set<String> = []
+        context.endpoints = context.endpoints.map { newEndpoints[$0] ?? $0 }.filter { seen.insert($0).inserted }
+    }
+
+    private func renew(_ pair: Pair, of machine: BundlePlan.Machine?, days: Int, warn: (String) -> Void) throws {
+        guard pair.exists else { return }
+        // Names that the operator has added stay.
+        let old = try CertificateInfo.inspect(pair.certificate)
+        let kept = Set(old.dns + old.ips).subtracting(machine?.formerHosts ?? [])
+        let hosts = kept.union(machine?.hosts ?? []).sorted()
+        let folder = try AuthorityFolder(certificate: pair.ca, key: pair.caKey)
+        let rotated = try folder.rotate(certificate: pair.certificate, key: pair.key, days: days, hosts: hosts)
+        if let warning = rotated.warning { warn(warning) }
     }
 
     /// Puts the revocation lists into every bundle, and changes nothing else there.

@@ -8,6 +8,8 @@ struct BundlePlan: Codable, Hashable {
         var address: String
         var zone: String?
         var isWitness = false
+        /// The hosts of earlier addresses, which its certificates name until they are renewed.
+        var formerHosts: [String]?
 
         /// The address for clients, and the one for members if they have their own.
         var endpoints: [String] { address.split(separator: "+").map(String.init) }
@@ -138,7 +140,34 @@ struct BundlePlan: Codable, Hashable {
         return machine
     }
 
+    /// Notes that the operator has changed the address of a machine, and returns its former endpoint.
+    mutating func noteMove(ofMachineAt place: Int, from address: String) -> String {
+        var former = machines[place]
+        former.address = address
+        machines[place].formerHosts = Set(former.hosts + (former.formerHosts ?? [])).sorted()
+        return former.endpoint
+    }
+
+    mutating func noteRenewal() {
+        for place in machines.indices { machines[place].formerHosts = nil }
+    }
+
+    /// Returns an earlier value of ``members`` with the current addresses.
+    func withCurrentAddresses(_ members: String) -> String {
+        members.split(separator: ",").map { member in
+            machines.first { member.hasPrefix("\($0.id)=") }.map { "\($0.id)=\($0.address)" } ?? String(member)
+        }.joined(separator: ",")
+    }
+
     private func check(_ machine: Machine) throws(Failure) {
+        let own = machine.endpoints.map { $0.lowercased() }
+        for other in machines where other.id != machine.id {
+            guard let taken = other.endpoints.first(where: { own.contains($0.lowercased()) }) else { continue }
+            throw Failure(
+                .usage,
+                "the machines \(other.name) and \(machine.name) both have the address \(taken); choose another one, or first remove the machine that is gone with `raft bundle remove`"
+            )
+        }
         let variables = variables(of: machine)
         for (name, value) in variables { try EnvironmentFile.check(name, value) }
         _ = try ServePlan(kind, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })

@@ -15,6 +15,7 @@ struct AuthorityFolder {
         let isReplaced: Bool
 
         var holder: String { info.uris.first ?? info.subject }
+        var node: NodeID? { try? Principal(uri: holder).node }
 
         /// - Parameter name: a URI, or its role and name.
         func isHeld(by name: String) -> Bool {
@@ -39,6 +40,13 @@ struct AuthorityFolder {
     /// Those of the other authorities in the CA file, such as the one that is being replaced.
     func issuedByOthers() -> [Issued] { certificates { authority.isOfOther(in: ca, $0) } }
 
+    /// What a file of lists revokes, by this authority and the others in the folder's CA files.
+    func revocations(in file: String, alsoTrusting other: String? = nil) throws(Failure) -> OfflineRevocations {
+        let paths = [ca, other].compactMap(\.self) + BundleFile.trustFiles.map { "\(path)/\($0)" }
+        let authorities = paths.compactMap { try? PlainFile.text($0) }
+        do { return try OfflineRevocations(file: file, authorities: authorities) } catch { throw Failure(error) }
+    }
+
     private func certificates(where isWanted: (_ path: String) -> Bool) -> [Issued] {
         [path, replaced].flatMap { folder in
             let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
@@ -54,8 +62,9 @@ struct AuthorityFolder {
 
     /// Replaces a certificate and its key, after it has copied the certificate.
     ///
+    /// - Parameter hosts: nil for those of the old certificate.
     /// - Returns: also a warning if there is no copy, because the folder cannot be written.
-    func rotate(certificate: String, key: String, days: Int) throws(RaftError) -> (
+    func rotate(certificate: String, key: String, days: Int, hosts: [String]? = nil) throws(RaftError) -> (
         new: CertificateInfo, warning: String?
     ) {
         let old = try CertificateInfo.inspect(certificate)
@@ -63,7 +72,10 @@ struct AuthorityFolder {
         do { try keep(certificate, old) } catch {
             warning = "the old \(certificate) is not kept: \(error.message); its serial is \(old.serial)"
         }
-        return (try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400)), warning)
+        return (
+            try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400), hosts: hosts),
+            warning
+        )
     }
 
     private func keep(_ file: String, _ info: CertificateInfo) throws(Failure) {

@@ -10,7 +10,9 @@ struct CertRevoke: AsyncParsableCommand {
               raft cert revoke client-app.pem --context .
               raft cert revoke --name admin/ops --earlier --context .
 
-            The exit code is 4 if a member did not answer; it gets the list from the others when it returns.
+            With --context it asks the members first. If the list would shut out some that `raft member may-stop` would not let \
+            stop, it changes nothing and exits with 1. The exit code is 4 if a member did not answer; unless it is revoked, it gets \
+            the list from the others when it returns. If none answers, the list is only written.
 
             \(Failure.exitCodeHelp)
             """)
@@ -33,6 +35,12 @@ struct CertRevoke: AsyncParsableCommand {
     var earlier = false
     @Option(help: ArgumentHelp("Send the list to the members of this context file or folder.", valueName: "file"))
     var context: String?
+    @Flag(help: "Revoke the certificates of members even if the cluster cannot do without them.") var force = false
+    @Option(
+        help: ArgumentHelp(
+            "With --context: the time for each step that calls the members. Default: 5s.", valueName: "time"),
+        transform: { try TimeArgument(parsing: $0) })
+    var timeout = TimeArgument(.seconds(5))
     @Option(help: ArgumentHelp("The file with the revocation lists.", valueName: "file")) var crl = "crl.pem"
     @Option(help: ArgumentHelp("The authority's certificate.", valueName: "file")) var ca = "ca.pem"
     @Option(help: ArgumentHelp("The authority's key.", valueName: "file")) var caKey = "ca-key.pem"
@@ -54,20 +62,26 @@ struct CertRevoke: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
-        let own = try options?.loadContext().tls(.admin).context.certificate.serial
-        let (folder, chosen, list) = try BundleCommand.local {
-            let folder = try AuthorityFolder(certificate: ca, key: caKey)
-            let chosen = try choose(in: folder)
-            if let own, serial.contains(own) || chosen.contains(where: { $0.info.serial == own }) {
-                throw Failure(
-                    .refused,
-                    "the context's own certificate would be revoked, and nothing was changed; run `raft cert rotate` on it, and then revoke with --earlier"
-                )
+        var options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
+        options?.timeout = timeout
+        let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca, key: caKey) }
+        let chosen = try BundleCommand.local { try choose(in: folder) }
+        if let options {
+            let endpoints = try await checkCluster(options, folder, chosen)
+            try writeList(revoking: chosen, in: folder)
+            try await send(to: endpoints, options, of: folder.authority)
+        } else {
+            try writeList(revoking: chosen, in: folder)
+            if !chosen.isEmpty || !serial.isEmpty {
+                Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
             }
-            let list = try folder.authority.revoke(
-                chosen.map(\.path), serials: serial, in: crl, validity: .seconds(days * 86_400))
-            return (folder, chosen, list)
+        }
+        try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
+    }
+
+    private func writeList(revoking chosen: [AuthorityFolder.Issued], in folder: AuthorityFolder) throws {
+        let list = try BundleCommand.local {
+            try folder.authority.revoke(chosen.map(\.path), serials: serial, in: crl, validity: .seconds(days * 86_400))
         }
         let due = list.nextUpdate.map(CertInspect.time) ?? "never"
         try Console.out(
@@ -79,21 +93,14 @@ struct CertRevoke: AsyncParsableCommand {
         }
         warnOfMembersAuthority(BundleFolder(path: folder.path), chosen, by: folder.authority)
         updateBundles(in: BundleFolder(path: folder.path))
-        if let options {
-            try await send(options, of: folder.authority)
-        } else if !chosen.isEmpty || !serial.isEmpty {
-            Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
-        }
-        try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
     }
 
     /// Fails if a certificate that was meant stays valid, because only its own authority can revoke it.
     private func checkOtherAuthorities(in folder: AuthorityFolder, holders: [String]) throws(Failure) {
         guard !holders.isEmpty || !serial.isEmpty else { return }
-        let revoked = Set(
-            ((try? RevocationSummary.inspect(crl)) ?? []).flatMap { list in list.serials.map { [list.issuer, $0] } })
+        let revoked = try folder.revocations(in: crl)
         let left = folder.issuedByOthers().filter {
-            !revoked.contains([$0.info.issuer, $0.info.serial])
+            !revoked.revokes((try? PlainFile.text($0.path)) ?? "")
                 && (serial.contains($0.info.serial)
                     || holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier))
         }
@@ -142,7 +149,7 @@ struct CertRevoke: AsyncParsableCommand {
     private func warnOfMembersAuthority(
         _ folder: BundleFolder, _ chosen: [AuthorityFolder.Issued], by authority: CertificateAuthority
     ) {
-        for id in Set(chosen.compactMap { try? Principal(uri: $0.holder).node }).sorted() {
+        for id in Set(chosen.compactMap(\.node)).sorted() {
             let pair = folder.pair("member-\(id)", by: "members")
             guard pair.exists, !authority.hasIssued(pair.certificate) else { continue }
             Console.error(
@@ -159,35 +166,5 @@ struct CertRevoke: AsyncParsableCommand {
                 "the bundles lack the list: \((error as? Failure)?.message ?? "\(error)"). Then run `raft bundle update`"
             )
         }
-    }
-
-    private func send(_ options: ClientOptions, of authority: CertificateAuthority) async throws {
-        // A member may not know an intermediate.
-        let (signer, all) = (try authority.certificatePEM(), try PlainFile.text(crl))
-        let own = RevocationSummary.needed(of: all, signedBy: signer)
-        let answers = try await options.withAdmin { client, context in
-            await client.askEach(context.endpoints) { endpoint in
-                let answer = try await client.addRevocations(Array((all + signer).utf8), at: endpoint)
-                // It has taken some list, which may be that of another authority.
-                if own != all, !own.isEmpty {
-                    _ = try await client.addRevocations(Array((own + signer).utf8), at: endpoint)
-                }
-                return answer
-            }
-        }
-        for (endpoint, result) in answers {
-            let answer = CertReload.Answer(
-                endpoint: endpoint, result: result.map { ($0.certificates, $0.droppedCount) })
-            try Console.out(answer.line + "\n", orExitWith: .unwritten)
-        }
-        let errors = answers.compactMap(\.result.failure)
-        // The context refuses a node that the list revokes, as the other members now do.
-        let isTaken = errors.count < answers.count
-        guard let error = errors.first(where: { !(isTaken && $0.reason == .revoked) }) else { return }
-        let failure = Failure(error)
-        let advice =
-            (isTaken ? "the others pass the list on, but" : "no member has the list; repeat the command, but")
-            + " a member before 0.5.0 needs the file and --crl"
-        throw Failure(failure.code, "\(failure.message); \(advice)")
     }
 }

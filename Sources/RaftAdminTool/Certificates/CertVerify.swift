@@ -3,8 +3,8 @@ struct CertVerify: ParsableCommand {
         commandName: "verify",
         abstract: "Check a certificate against the rules of a node, without contacting one.",
         discussion: """
-            Applies the same rules as a node with this CA file and these revocation lists. The exit code is 1 if a rule is \
-            broken.
+            Applies the same rules as a node with this CA file and these revocation lists. Lists in the CA file, and in \
+            crl.pem beside it, count too. The exit code is 1 if a rule is broken.
 
               raft cert verify peer-2.pem --cluster prod --node 2 --key peer-2-key.pem
               raft cert verify client-app.pem --cluster prod --crl crl.pem
@@ -38,6 +38,7 @@ struct CertVerify: ParsableCommand {
             var check = CertificateCheck(
                 ca: ca, crl: crl, cluster: cluster, purpose: .client, roles: [], node: node?.id)
             check.identities = identities
+            check.keptLists = ClusterContext.revocations(beside: ca)
             let role = node != nil ? .peer : self.for?.role ?? check.role(of: file) ?? .client
             (check.purpose, check.otherRoles) = (Self.purpose(of: role), [role])
             findings = try check.findings(file, key: key)

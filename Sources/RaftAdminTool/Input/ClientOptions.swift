@@ -50,10 +50,12 @@ package struct ClientOptions: ParsableArguments {
     ///   - saysWaiting: false prints no notice, for commands that wait by design or report their own progress.
     ///     They have the timeout for each call, and so do reads of keys, which may have many pages. Others have it once.
     ///   - awaited: what the notice names; nil for the endpoints.
+    ///   - admitsRevoked: whether to connect to revoked members too, in order to give them their list.
     ///   - report: runs after `body`, also if that has failed, with some extra time.
     package func withAdmin<Result>(
         as role: Role = .admin, _ options: RaftClientOptions = .init(), isWrite: Bool = false, saysWaiting: Bool = true,
-        awaited: String? = nil, inGroup: String? = nil, report: ((AdminClient, ClusterContext) async -> Void)? = nil,
+        awaited: String? = nil, inGroup: String? = nil, admitsRevoked: Bool = false,
+        report: ((AdminClient, ClusterContext) async -> Void)? = nil,
         _ body: (AdminClient, ClusterContext) async throws -> Result
     ) async throws -> Result {
         let begun = ContinuousClock.now
@@ -62,7 +64,8 @@ package struct ClientOptions: ParsableArguments {
         let budget = saysWaiting && (role == .admin || isWrite) ? TimeBudget(timeout.duration - spent) : nil
         var options = options
         (options.budget, options.connectTimeout) = (budget, Self.connectTimeout)
-        let client = try Self.client(context, role, timeout: timeout.duration, options, inGroup: inGroup)
+        let client = try Self.client(
+            context, role, timeout: timeout.duration, options, inGroup: inGroup, admitsRevoked: admitsRevoked)
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
@@ -88,11 +91,12 @@ package struct ClientOptions: ParsableArguments {
     /// Creates a client with the context's certificate for `role`.
     package static func client(
         _ context: ClusterContext, _ role: Role, timeout: Duration, _ options: RaftClientOptions = .init(),
-        inGroup: String? = nil, on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+        inGroup: String? = nil, admitsRevoked: Bool = false,
+        on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> AdminClient {
         var options = options
         (options.timeout, options.reloadsCertificates) = (timeout, true)
-        let tls = try context.tls(role).context
+        let tls = try context.tls(role, admitsRevoked: admitsRevoked).context
         return AdminClient(
             CallRouter(endpoints: context.endpoints, inGroup: inGroup, tls: tls, group: group, options: options))
     }

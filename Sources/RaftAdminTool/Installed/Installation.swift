@@ -199,14 +199,30 @@ struct Installation {
         let new = bundle.files[name] ?? ""
         guard BundleFile.trustFiles.contains(name), let old = try text(name) else { return new }
         let signers = [new, bundle.files["node.pem"], bundle.files["member.pem"]].compactMap(\.self)
-        let (all, own) = (
-            RevocationSummary.needed(of: old + "\n" + new, signedBy: signers.joined(separator: "\n")),
-            RevocationSummary.needed(of: new, signedBy: signers.joined(separator: "\n"))
-        )
+        let all = OfflineRevocations(lists: old + "\n" + new, authorities: signers).neededLists
+        let own = OfflineRevocations(lists: new, authorities: signers).neededLists
         return all == own ? new : new + "\n" + all
     }
 
+    /// Refuses to install a certificate that the lists in the bundle, or the installed ones, revoke.
+    private func checkRevocations(of bundle: BundleFile, replacing: Bool) throws(Failure) {
+        var trust = ""
+        for name in BundleFile.trustFiles { trust += try contents(of: name, in: bundle) + "\n" }
+        for name in BundleFile.certificateFiles {
+            guard let certificate = bundle.files[name] else { continue }
+            // Such an installation only adds the lists.
+            if !replacing, try text(name) == certificate { continue }
+            guard OfflineRevocations(lists: trust, authorities: [trust, certificate]).revokes(certificate) else {
+                continue
+            }
+            throw Failure(
+                .refused,
+                "the bundle's \(name) is revoked; run `raft bundle update --renew`, and install the new bundle")
+        }
+    }
+
     private func write(_ bundle: BundleFile, keysFor owner: FileOwner?, replacing: Bool) throws {
+        try checkRevocations(of: bundle, replacing: replacing)
         // Further authorities go only with --replace. On the machine of a node, only its own bundle removes them.
         let removes = try replacing && (bundle.settings != nil || text("node.pem") == nil)
         let names = try bundle.names.filter {

@@ -25,7 +25,7 @@ enum StopCheck {
 
     /// Nil for single nodes.
     @inline(never)  // Swift 6.3 crashes when it optimizes this together with its caller.
-    private static func groups(_ client: AdminClient, _ context: ClusterContext) async throws -> GroupTable? {
+    static func groups(_ client: AdminClient, _ context: ClusterContext) async throws -> GroupTable? {
         do { return try await GroupTable(client, context) } catch let error as RaftClientError
             where error.code == .refused
         { return nil }

@@ -25,14 +25,11 @@ struct SafeguardView {
             ("revocations", \.revocations), ("identity rules", \.identities), ("audit files", \.audit),
             ("backups", \.backups),
         ]
-        var notes = subjects.compactMap { name, value -> String? in
-            var holders: [String: [NodeID]] = [:]
-            for (id, safeguards) in members {
-                if let text = safeguards.flatMap(value) { holders[text, default: []].append(id) }
-            }
-            guard holders.count > 1 else { return nil }
-            let parts = holders.sorted { $0.value[0] < $1.value[0] }.map { "\($0.key) on \($0.value.named)" }
-            return "the \(name) differ: \(parts.joined(separator: "; "))"
+        var notes = subjects.compactMap { name, value in difference(in: value).map { "the \(name) differ: \($0)" } }
+        if difference(in: \.revocations) == nil, let counts = difference(in: \.allRevocations) {
+            notes.append(
+                "only some members remember revocations that later lists have dropped, as is usual for expired certificates: \(counts)"
+            )
         }
         let old = members.filter { $0.safeguards == nil }.map(\.id)
         if !old.isEmpty {
@@ -41,6 +38,17 @@ struct SafeguardView {
             )
         }
         return notes.map { MemberText.escaped($0) }
+    }
+
+    /// Says which members have which value; nil if all that have one agree.
+    private func difference(in value: (Safeguards) -> String?) -> String? {
+        var holders: [String: [NodeID]] = [:]
+        for (id, safeguards) in members {
+            if let text = safeguards.flatMap(value) { holders[text, default: []].append(id) }
+        }
+        guard holders.count > 1 else { return nil }
+        return holders.sorted { $0.value[0] < $1.value[0] }.map { "\($0.key) on \($0.value.named)" }.joined(
+            separator: "; ")
     }
 }
 

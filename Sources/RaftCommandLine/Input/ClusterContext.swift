@@ -58,7 +58,9 @@ package struct ClusterContext: Codable, Hashable {
     }
 
     /// Reads the certificate for `role`, and checks that it is one of this cluster.
-    package func tls(_ role: Role) throws(Failure) -> (files: TLSFiles, context: TLSContext) {
+    package func tls(_ role: Role, admitsRevoked: Bool = false) throws(Failure) -> (
+        files: TLSFiles, context: TLSContext
+    ) {
         guard let credentials = role == .admin ? admin : client else {
             throw Failure(
                 .usage,
@@ -69,7 +71,7 @@ package struct ClusterContext: Codable, Hashable {
         files.identities = identities.map { IdentityFile($0, cluster: cluster) }
         let tls: TLSContext
         do {
-            tls = try TLSContext(files, keptLists: revocations)
+            tls = try TLSContext(files, keptLists: Self.revocations(beside: ca), admitsRevoked: admitsRevoked)
         } catch {
             throw Failure(.usage, error.message)
         }
@@ -83,7 +85,7 @@ package struct ClusterContext: Codable, Hashable {
     }
 
     /// The lists that `raft cert revoke` has written beside the CA file, so that no revoked node is trusted.
-    private var revocations: [UInt8] {
+    package static func revocations(beside ca: String) -> [UInt8] {
         let path = URL(fileURLWithPath: ca).deletingLastPathComponent().appendingPathComponent("crl.pem").path
         let size = (try? FileManager.default.attributesOfItem(atPath: path))?[.size] as? UInt64 ?? 0
         return size <= 1 << 20 ? Array(FileManager.default.contents(atPath: path) ?? Data()) : []

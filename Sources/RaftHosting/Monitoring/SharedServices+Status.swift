@@ -12,14 +12,14 @@ extension SharedServices {
     package var certificateStatus: MemberStatus.Certificates { .init(certificates.status) }
 
     package func safeguards(generation: UInt64?, isWitness: Bool = false) -> Safeguards {
-        func text(_ names: Set<String>) -> String {
-            let digest = StableHash.fnv(Array(names.sorted().joined(separator: "\n").utf8)) >> 32
-            return names.isEmpty ? "none" : "\(names.count) (digest \(String(digest, radix: 16)))"
-        }
-        let (authorities, revoked) = revocations.exchange.summary
+        let known = revocations.exchange.own
         var guards = Safeguards()
-        (guards.generation, guards.authorities, guards.revocations) = (generation, text(authorities), text(revoked))
-        (guards.identities, guards.audit) = (text(routes.main.identityRules), settings.audit == nil ? "off" : "on")
+        guards.generation = generation
+        guards.authorities = known.authorityDigest
+        guards.revocations = known.listedDigest
+        guards.allRevocations = known.totalDigest
+        guards.identities = SetDigest.text(of: routes.main.identityRules)
+        guards.audit = settings.audit == nil ? "off" : "on"
         guards.attempt = server.generation?.attempt ?? 0
         guards.backups = isWitness ? nil : settings.backup?.summary ?? "none"
         return guards
@@ -71,6 +71,8 @@ extension MemberStatus.Certificates {
             listNextUpdate: status.listNextUpdate, revokedCount: UInt64(status.revokedCount),
             reloadCount: UInt64(status.reloadCount), failureCount: UInt64(status.failureCount),
             droppedCount: UInt64(status.droppedCount), problem: status.problem(now: now))
+        inUse = status.chain.map(\.text)
+        isRevoked = status.ownRevocation != nil
     }
 }
 

@@ -4,21 +4,26 @@ internal import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
 
-/// Writes the revocation lists that a process learns into its data directory.
+/// Writes the revocations that a process learns into its data directory.
 final class KeptRevocations: Sendable {
     private struct State {
-        var saved: [UInt8]?
+        var savedLists: [UInt8]?
+        var savedSerials: RevokedSerials?
         var lastFailure: String?
         var isStopped = false
     }
 
     let exchange: RevocationExchange
-    private let file: RevocationFile
+    private let listFile: RevocationFile
+    private let serialFile: RevocationFile
     private let logger: Logger
     private let state = Locked(State())
 
     init(_ exchange: RevocationExchange, in directory: String, logger: Logger) {
-        (self.exchange, file, self.logger) = (exchange, RevocationFile(in: directory), logger)
+        self.exchange = exchange
+        self.logger = logger
+        listFile = RevocationFile(.lists, in: directory)
+        serialFile = RevocationFile(.serials, in: directory)
     }
 
     /// Blocks for the disk, if anything has changed.
@@ -26,11 +31,10 @@ final class KeptRevocations: Sendable {
     func save() -> RaftError? {
         state.withLock { state in
             guard !state.isStopped else { return RaftError(.stopped, "the process is stopping") }
-            let lists = exchange.lists
             do throws(RaftError) {
-                let isSaved = state.saved.map { $0 == lists } ?? file.holds(lists)
-                if !lists.isEmpty, !isSaved { try file.write(lists) }
-                (state.saved, state.lastFailure) = (lists, nil)
+                try saveLists(&state)
+                try saveSerials(&state)
+                state.lastFailure = nil
                 return nil
             } catch {
                 if state.lastFailure != error.message {
@@ -42,8 +46,33 @@ final class KeptRevocations: Sendable {
         }
     }
 
-    /// No file is touched afterwards.
-    func stop() { state.withLock { $0.isStopped = true } }
+    private func saveLists(_ state: inout State) throws(RaftError) {
+        let lists = exchange.own.lists
+        let isSaved = state.savedLists.map { $0 == lists } ?? listFile.holds(lists)
+        if !lists.isEmpty, !isSaved { try listFile.write(lists) }
+        state.savedLists = lists
+    }
+
+    private func saveSerials(_ state: inout State) throws(RaftError) {
+        if state.savedSerials == nil {
+            // The start may have failed to read the file, and nothing in it may be overwritten unread.
+            var kept = RevokedSerials()
+            kept.insert(encoded: try serialFile.readOwn())
+            exchange.remember(kept)
+        }
+        let serials = exchange.own.serials
+        if serials != state.savedSerials {
+            let bytes = serials.encoded
+            if !bytes.isEmpty, !serialFile.holds(bytes) { try serialFile.write(bytes) }
+        }
+        state.savedSerials = serials
+    }
+
+    /// Saves what has arrived since the last time, unless the start has failed. No file is touched afterwards.
+    func stop() {
+        if state.withLock({ $0.savedLists != nil }) { save() }
+        state.withLock { $0.isStopped = true }
+    }
 }
 
 extension SharedServices {
@@ -64,10 +93,8 @@ extension SharedServices {
                     if let error = revocations.save() {
                         return call.fail(RPCStatus(refusing: "it uses the list, but cannot store it: \(error.message)"))
                     }
-                    guard !revocations.exchange.hasLeftOut(request.lists) else {
-                        return call.fail(
-                            RPCStatus(
-                                refusing: "the list is too long to keep and pass on; copy it to each member's --crl"))
+                    if let shortfall = revocations.exchange.shortfall(of: request.lists) {
+                        return call.fail(RPCStatus(refusing: shortfall))
                     }
                     let response = ReloadCertificatesResponse(
                         certificates: certificateStatus, droppedCount: UInt64(dropped.count))

@@ -58,6 +58,7 @@ final class NodeCertificates: Sendable {
             validity.note = " (listener for members)"
             status.validities.append(validity)
         }
+        status.chain += other.chain
         status.revokedCount += other.revokedCount
         status.reloadCount += other.reloadCount
         status.failureCount += other.failureCount

@@ -50,7 +50,15 @@ package struct ProcessSettings: Sendable {
 
     /// Reads the certificates, and checks that they are those of this node in this cluster.
     package func loadCertificates(_ logger: Logger) throws(RaftError) -> TLSContext {
-        let context = try TLSContext(tls.beside(peerListener), keptLists: RevocationFile(in: directory).read())
+        var serials = RevokedSerials()
+        let damagedCount = serials.insert(encoded: RevocationFile(.serials, in: directory).read())
+        if damagedCount > 0 {
+            logger.error(
+                "\(damagedCount) lines of \(directory)/revoked or its copy are damaged; `raft status` shows whether this member lacks revocations"
+            )
+        }
+        let context = try TLSContext(
+            tls.beside(peerListener), keptLists: RevocationFile(in: directory).read(), keptSerials: serials)
         let principal = context.principal
         func refuse(_ reason: String, _ advice: String) -> RaftError {
             RaftError(.transport, "\(tls.certificate) names \(principal.uri): \(reason); \(advice)")

@@ -70,8 +70,6 @@ package final class SharedServices: Sendable {
         try settings.backup?.validate()
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
         var routes = try settings.routes(tls, logger)
-        let exchange = RevocationExchange(tls, peers: routes.peers, logger: logger)
-        routes.revocations = exchange
         if let addresses = settings.kind == .host ? settings.hosts : founders?.addresses {
             try settings.check(addresses: addresses, areGiven: true, logger)
         }
@@ -81,6 +79,8 @@ package final class SharedServices: Sendable {
         let loop = NIOLoop(resources.loops.node)
         preparation = resources.thread(named: "raft-files")
         worker = resources.thread(named: "raft-certificates")
+        let exchange = RevocationExchange(tls, peers: routes.peers, worker: worker, logger: logger)
+        routes.revocations = exchange
         var bound: Listeners?
         do throws(RaftError) {
             // Before it listens, so that members that start together do not wait for each other.
@@ -100,7 +100,7 @@ package final class SharedServices: Sendable {
             resources.keep(audit)
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             // A new directory holds nothing before a member has called, and sent its lists.
-            if !directory.isNew { listeners.server.holdClients() }
+            if directory.isNew { exchange.readFirstListsAtOnce() } else { listeners.server.holdClients() }
             (self.listeners, self.directory, self.audit) = (listeners, directory, audit)
         } catch {
             await bound?.stop()

@@ -16,6 +16,8 @@ extension MemberStatus.Certificates: MappedMessage {
         field(&failureCount, &message.failure_count)
         field(&droppedCount, &message.dropped_count)
         field(&problem, &message.problem)
+        field.list(&inUse, &message.in_use, &message.n_in_use)
+        field(&isRevoked, &message.is_revoked)
     }
 }
 

@@ -7,6 +7,8 @@ package struct Safeguards: Hashable, MappedMessage {
     package var generation: UInt64?
     package var attempt: UInt32 = 0
     package var authorities = "", revocations = "", identities = "", audit = ""
+    /// With the revocations that none of its lists names any more; nil before 0.6.0.
+    package var allRevocations: String?
     /// Nil on a witness.
     package var backups: String?
 
@@ -19,6 +21,7 @@ package struct Safeguards: Hashable, MappedMessage {
         field(&attempt, &message.attempt)
         field(&authorities, &message.authorities)
         field(&revocations, &message.revocations)
+        field(&allRevocations, &message.all_revocations)
         field(&identities, &message.identities)
         field(&audit, &message.audit)
         field(&backups, &message.backups)

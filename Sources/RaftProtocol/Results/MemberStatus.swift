@@ -100,6 +100,10 @@ public struct MemberStatus: Hashable, Sendable {
         public var droppedCount: UInt64
         /// A problem that needs an operator's attention; nil if there is none.
         public var problem: String?
+        /// The texts of the `CertificateID`s that its listeners present; empty before 0.6.0.
+        package var inUse: [String] = []
+        /// Whether it knows that one of those is revoked.
+        package var isRevoked = false
 
         public init(
             identity: String, notAfter: Int64, daysLeft: Int, authorityNotAfter: Int64, listNextUpdate: Int64? = nil,

@@ -1,43 +1,62 @@
 package import Raft
 
-/// The file `revocations` in a data directory: all revocation lists that its process knows, as PEM. They are signed, so damage
-/// can only lose some, and the other members send those again.
+/// One of the two files in which a data directory keeps revocations.
 ///
 /// A restore replaces the directories of all members at once, so each also keeps a copy beside its own.
 package struct RevocationFile: Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        /// The signed lists that the process passes on, as PEM.
+        case lists = "revocations"
+        /// Every certificate that was ever revoked. It is a separate file because 0.5.0 rewrites the other one.
+        case serials = "revoked"
+    }
+
+    private let kind: Kind
     private let path, copyPath: String
     private let fileSystem: any FileSystem
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(_ kind: Kind = .lists, in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
         self.fileSystem = fileSystem
         let directory = withoutTrailingSlashes(directory)
-        (path, copyPath) = (directory + "/revocations", directory + ".revocations")
+        self.kind = kind
+        path = directory + "/" + kind.rawValue
+        copyPath = directory + "." + kind.rawValue
     }
 
-    /// The lists of both files. One that is missing or cannot be read has none.
+    /// The contents of both files. One that is missing or cannot be read has none.
     package func read() -> [UInt8] {
         let (own, copy) = (read(path), read(copyPath))
         return copy.isEmpty || copy == own ? own : own + [UInt8(ascii: "\n")] + copy
     }
 
-    /// Whether both files have exactly these lists.
-    package func holds(_ lists: [UInt8]) -> Bool { read(path) == lists && read(copyPath) == lists }
-
-    package func write(_ lists: [UInt8]) throws(RaftError) {
-        try fileSystem.replace(path, with: lists)
-        // The folder above need not be writable.
-        try? fileSystem.replace(copyPath, with: lists)
+    /// The contents of the file in the directory; empty if it is missing.
+    package func readOwn() throws(RaftError) -> [UInt8] {
+        guard try fileSystem.kind(of: path) == .file else { return [] }
+        return try contents(of: path)
     }
 
-    /// Gives the lists to the directory into which this one was recovered.
+    /// Whether both files have exactly these contents.
+    package func holds(_ bytes: [UInt8]) -> Bool { read(path) == bytes && read(copyPath) == bytes }
+
+    package func write(_ bytes: [UInt8]) throws(RaftError) {
+        try fileSystem.replace(path, with: bytes)
+        // The folder above need not be writable.
+        try? fileSystem.replace(copyPath, with: bytes)
+    }
+
+    /// Gives the contents to the directory into which this one was recovered.
     func pass(to successor: String) throws(RaftError) {
         guard try fileSystem.kind(of: path) == .file else { return }
-        try fileSystem.replace(RevocationFile(in: successor).path, with: read())
+        try fileSystem.replace(RevocationFile(kind, in: successor).path, with: read())
     }
 
-    private func read(_ path: String) -> [UInt8] {
-        guard let file = try? fileSystem.open(path, .read) else { return [] }
+    private func read(_ path: String) -> [UInt8] { (try? contents(of: path)) ?? [] }
+
+    private func contents(of path: String) throws(RaftError) -> [UInt8] {
+        let file = try fileSystem.open(path, .read)
         defer { file.close() }
-        return (try? file.bytes(0..<min(file.size(), 4 << 20))) ?? []
+        let size = try file.size()
+        // Cutting the serials short would reinstate certificates.
+        return try file.bytes(0..<(kind == .lists ? min(size, 4 << 20) : size))
     }
 }

@@ -117,7 +117,9 @@ public final class OfflineLog: LogStore {
 
     /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
     func retire(to successor: String) throws(RaftError) {
-        try RevocationFile(in: path, fileSystem: fileSystem).pass(to: successor)
+        for kind in RevocationFile.Kind.allCases {
+            try RevocationFile(kind, in: path, fileSystem: fileSystem).pass(to: successor)
+        }
         try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
     }
 

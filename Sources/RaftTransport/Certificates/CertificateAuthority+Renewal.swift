@@ -24,14 +24,6 @@ public struct RevocationSummary: Hashable, Sendable {
     public static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {
         try RevocationList.all(in: SecureFile.read(file, .list), path: file).map { RevocationSummary($0) }
     }
-
-    /// Returns the fewest lists in a PEM text that prove all its revocations by the certificates in another.
-    package static func needed(of lists: String, signedBy authorities: String) -> String {
-        var set = RevocationSet()
-        let signers = try? X509Certificate.all(in: Array(authorities.utf8), path: "", .authority)
-        set.add(RevocationList.embedded(in: Array(lists.utf8)), signedBy: signers ?? [])
-        return String(decoding: set.listText, as: UTF8.self)
-    }
 }
 
 extension CertificateAuthority {
@@ -49,6 +41,9 @@ extension CertificateAuthority {
     ) throws(RaftError) -> RevocationSummary {
         try revoke(certificates, serials: [], in: file, validity: validity)
     }
+
+    /// See ``CertificateID/authority``.
+    package var keyHash: String { certificate.keyHash }
 
     /// Whether a PEM file begins with a certificate of this authority.
     package func hasIssued(_ path: String) -> Bool {
@@ -120,11 +115,18 @@ extension CertificateAuthority {
     public func renew(
         certificate certificateFile: String, key keyFile: String, validity: Duration = .seconds(365 * 86_400)
     ) throws(RaftError) -> CertificateInfo {
+        try renew(certificate: certificateFile, key: keyFile, validity: validity, hosts: nil)
+    }
+
+    /// - Parameter hosts: nil for those of the old certificate.
+    package func renew(
+        certificate certificateFile: String, key keyFile: String, validity: Duration, hosts: [String]?
+    ) throws(RaftError) -> CertificateInfo {
         let bytes = try SecureFile.read(certificateFile, .certificate)
         let old = try X509Certificate.all(in: bytes, path: certificateFile, .certificate)[0]
         _ = try PrivateKey(file: keyFile)
         let names = old.alternativeNames
-        let issued = try issue(try old.principal(), hosts: names.dns + names.ips, validity: validity)
+        let issued = try issue(try old.principal(), hosts: hosts ?? names.dns + names.ips, validity: validity)
         let new = try X509Certificate.all(in: Array(issued.certificate.utf8), path: certificateFile, .certificate)[0]
         try SecureFile.replace([(keyFile, issued.key, 0o600), (certificateFile, issued.certificate, 0o644)])
         return CertificateInfo(new)

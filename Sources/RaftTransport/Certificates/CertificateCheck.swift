@@ -23,6 +23,8 @@ public struct CertificateCheck: Sendable {
     public var node: NodeID?
     /// The path of the node's ``IdentityFile``, if it has one.
     public var identities: String?
+    /// Further lists, as PEM, that count like those in the CA file.
+    package var keptLists: [UInt8] = []
 
     public init(
         ca: String, crl: String? = nil, revocation: RevocationPolicy = .failClosed, cluster: String, purpose: Purpose,
@@ -42,8 +44,13 @@ public struct CertificateCheck: Sendable {
     /// `key` is the file with the certificate's key, if that should be checked too.
     /// - Throws: `RaftError.Code.transport` when the CA file, the revocation lists or the rules cannot be read.
     public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
-        let contents = try TLSReading(files, readsPair: false).complete()
-        let (authorities, lists) = (contents.authorities, contents.lists?.all)
+        var reading = TLSReading(files, readsPair: false)
+        var revocations = RevocationSet()
+        // An intermediate in the certificate's file may have signed a list.
+        let presented = (try? SecureFile.read(certificate, .certificate)) ?? []
+        reading.merge(with: &revocations, and: keptLists + [UInt8(ascii: "\n")] + presented)
+        let contents = try reading.complete()
+        let authorities = contents.authorities
         let chain: [X509Certificate]
         do throws(RaftError) {
             chain = try X509Certificate.all(
@@ -69,11 +76,14 @@ public struct CertificateCheck: Sendable {
                 side == .client ? "may be used by a client" : "may be used by a server",
                 refusal.flatMap { $0.code == X509_V_ERR_INVALID_PURPOSE ? $0.text : nil })
         }
-        if let lists {
-            let strict = try TrustStore(authorities, lists: lists, revocation)
+        if contents.lists != nil || !revocations.serials.isEmpty {
+            let strict = try TrustStore(authorities, lists: contents.currentLists, revocation)
             // Problems that exist without revocation lists are already reported.
             let refusal = origin == nil ? strict.refusal(of: leaf, chain: above, as: nil) : nil
-            note("is not revoked, according to a current list", refusal.flatMap { $0.isOfTime ? nil : $0.text })
+            let revoked = revocations.refusal(of: [leaf] + trust.issuers(of: leaf, chain: above))
+            note(
+                "is not revoked, according to a current list",
+                (revoked ?? refusal).flatMap { $0.isOfTime ? nil : $0.text })
         }
         let principal: Principal
         let rules = Identities(files, contents)

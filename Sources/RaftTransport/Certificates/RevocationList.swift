@@ -5,9 +5,15 @@ internal import Raft
 final class RevocationList: @unchecked Sendable {
     // @unchecked: an X509_CRL is never changed after its creation, and OpenSSL's caches inside it have their own locks.
     let pointer: OpaquePointer
+    private let cachedFinalSerials = Locked<Set<String>?>(nil)
 
     /// Takes ownership of one reference.
-    init(owning pointer: OpaquePointer) { self.pointer = pointer }
+    init(owning pointer: OpaquePointer) {
+        self.pointer = pointer
+        // Otherwise the first handshake sorts the entries, on its event loop and while another thread may read them.
+        OPENSSL_sk_sort(X509_CRL_get_REVOKED(pointer))
+    }
+
     deinit { X509_CRL_free(pointer) }
 
     /// Reads the revocation lists in a PEM or DER file; at least one.
@@ -64,15 +70,30 @@ final class RevocationList: @unchecked Sendable {
     var serials: [String] { serials { _ in true } }
 
     /// The same without the certificates that are only on hold, or whose hold has ended.
-    var finalSerials: [String] {
-        serials { ![CRL_REASON_CERTIFICATE_HOLD, CRL_REASON_REMOVE_FROM_CRL].contains(raft_revocation_reason($0)) }
+    var finalSerials: Set<String> {
+        cachedFinalSerials.withLock { cached in
+            let found = cached ?? Set(serials(where: Self.isFinal))
+            cached = found
+            return found
+        }
+    }
+
+    var heldSerials: Set<String> { Set(serials { raft_revocation_reason($0) == CRL_REASON_CERTIFICATE_HOLD }) }
+
+    private static func isFinal(_ entry: OpaquePointer) -> Bool {
+        let reason = raft_revocation_reason(entry)
+        return reason != CRL_REASON_CERTIFICATE_HOLD && reason != CRL_REASON_REMOVE_FROM_CRL
+    }
+
+    private static func serial(of entry: OpaquePointer) -> String {
+        X509Certificate.hex(X509Certificate.octets(X509_REVOKED_get0_serialNumber(entry)))
     }
 
     private func serials(where isWanted: (OpaquePointer) -> Bool) -> [String] {
         guard let entries = X509_CRL_get_REVOKED(pointer) else { return [] }
         return (0..<max(0, OPENSSL_sk_num(entries))).compactMap { position in
             guard let entry = OpaquePointer(OPENSSL_sk_value(entries, position)), isWanted(entry) else { return nil }
-            return X509Certificate.hex(X509Certificate.octets(X509_REVOKED_get0_serialNumber(entry)))
+            return Self.serial(of: entry)
         }
     }
 
@@ -97,8 +118,10 @@ final class RevocationList: @unchecked Sendable {
     /// Whether this is a later list of the same authority, and valid. Lists for a part of its certificates renew none.
     func renews(_ other: RevocationList, now: Int64) -> Bool {
         issuer == other.issuer && authorityKey == other.authorityKey && lastUpdate <= now
-            && (lastUpdate, number) > (other.lastUpdate, other.number) && !isPartial && !other.isPartial
+            && isLater(than: other) && !isPartial && !other.isPartial
     }
+
+    func isLater(than other: RevocationList) -> Bool { (lastUpdate, number) > (other.lastUpdate, other.number) }
 
     private var isPartial: Bool {
         [NID_issuing_distribution_point, NID_delta_crl].contains { X509_CRL_get_ext_by_NID(pointer, $0, -1) >= 0 }
@@ -149,15 +172,19 @@ final class RevocationList: @unchecked Sendable {
             X509_CRL_set_issuer_name(pointer, X509_get_subject_name(issuer.pointer)) == 1,
             X509_CRL_set1_lastUpdate(pointer, begin) == 1, X509_CRL_set1_nextUpdate(pointer, end) == 1
         else { throw failure() }
+        let added = certificates.map(\.serial) + serials
         if let old, let entries = X509_CRL_get_REVOKED(old.pointer) {
             for position in 0..<max(0, OPENSSL_sk_num(entries)) {
-                guard let copy = X509_REVOKED_dup(OpaquePointer(OPENSSL_sk_value(entries, position))),
+                guard let entry = OpaquePointer(OPENSSL_sk_value(entries, position)) else { throw failure() }
+                // A revocation takes the place of a hold.
+                if !isFinal(entry), added.contains(serial(of: entry)) { continue }
+                guard let copy = X509_REVOKED_dup(entry),
                     X509_CRL_add0_revoked(pointer, copy) == 1
                 else { throw failure() }
             }
         }
-        var known = Set(old?.serials ?? [])
-        for serial in certificates.map(\.serial) + serials where known.insert(serial).inserted {
+        var known = old?.finalSerials ?? []
+        for serial in added where known.insert(serial).inserted {
             guard let entry = X509_REVOKED_new() else { throw failure() }
             // The text lacks the sign, and some authorities have issued negative numbers.
             let own = certificates.first { $0.serial == serial }.map { X509_get0_serialNumber($0.pointer) }

@@ -1,106 +1,70 @@
-internal import Raft
-
-/// All revocations that one side has ever seen, as the signed lists that prove them. It only grows: a list that omits a
-/// certificate, whatever its date or number, does not reinstate that.
+/// Decides what is revoked for good, for handshakes, the status and the tools.
+///
+/// A certificate is revoked once any list that its authority has signed names it, other than as on hold. A hold lasts only
+/// while the list is in use for ``TLSFiles/crl``, so ``TrustStore`` applies it.
+///
+/// Invariant: ``serials`` only grows, whatever later lists omit, whichever lists are passed on, and whoever is trusted.
 struct RevocationSet: Sendable {
-    private struct Entry {
-        let list: RevocationList
-        /// The hash of its authority's key.
-        let signer: String
-        let serials: Set<String>
-        let text: String
-        /// The intermediates from its signer upwards, as PEM.
-        let chain: [String]
-    }
+    /// For each signer. A list that would exceed it is refused whole.
+    var maximumSerialCount = 2_000_000
 
-    /// All lists must fit into one message.
-    static let maximumBytes = 3 << 19
-    private static let maximumSerialCount = 20_000
-    private static let maximumIntermediateCount = 64
-    private static let maximumChainLength = 8
+    private(set) var serials = RevokedSerials()
+    var shared = SharedLists()
+    /// The names of the signers of which a list was refused.
+    private(set) var fullSigners: Set<String> = []
 
-    /// The newest list of each authority, and earlier ones that revoke more; newest first.
-    private var entries: [Entry] = []
-    /// The lists as PEM.
-    private(set) var listText: [UInt8] = []
-    /// The same with the intermediates that have signed them. A node must verify a list after its own chain has changed.
-    private(set) var text: [UInt8] = []
-    /// Whether a list was left out for its size.
-    private(set) var isIncomplete = false
+    /// Adds what an earlier run has known. Nothing proves it, so it must not come from the network.
+    mutating func remember(_ kept: RevokedSerials) { serials.formUnion(kept) }
 
-    var lists: [RevocationList] { entries.map(\.list) }
-
-    /// Each revoked certificate, as its authority and serial number.
-    var names: Set<String> { Set(entries.flatMap { entry in entry.serials.map { "\(entry.signer) \($0)" } }) }
-
-    /// Returns the authorities, and the intermediates below them that are in a PEM text.
-    static func signers(_ authorities: [X509Certificate], and text: [UInt8]) -> [X509Certificate] {
-        guard !text.isEmpty, let found = try? X509Certificate.all(in: text, path: "", .authority) else {
-            return authorities
-        }
-        var (signers, left) = (authorities, Array(found.filter(\.canIssue).prefix(maximumIntermediateCount)))
-        while let place = left.firstIndex(where: { signers.contains(where: $0.isIssued) }) {
-            signers.append(left.remove(at: place))
-        }
-        return signers
-    }
-
-    private static func chain(from signer: X509Certificate, in authorities: [X509Certificate]) -> [String] {
-        sequence(first: signer) { authorities.first(where: $0.isIssued) }.prefix(maximumChainLength)
-            .filter { !$0.isSelfSigned }.compactMap { try? CertificateBuilder.pem($0) }
-    }
-
-    /// Adds the lists that one of the authorities has signed, and returns how many those are.
+    /// Adds the lists that one of the signers has signed, and returns how many those are.
     @discardableResult
-    mutating func add(_ lists: [RevocationList], signedBy authorities: [X509Certificate]) -> Int {
-        var (all, count) = (entries, 0)
+    mutating func add(_ lists: [RevocationList], signedBy signers: ListSigners) -> Int {
+        var taken: [(list: RevocationList, signer: ListSigners.Signer)] = []
+        var signedCount = 0
         for list in lists {
-            guard let signer = authorities.first(where: list.isSigned) else { continue }
-            count += 1
-            guard list.count <= Self.maximumSerialCount, let text = try? list.pem() else {
-                isIncomplete = true
+            guard let signer = signers.signer(of: list) else { continue }
+            signedCount += 1
+            let newCount = list.finalSerials.count { !serials[signer.keyHash].contains($0) }
+            guard newCount == 0 || serials[signer.keyHash].count + newCount <= maximumSerialCount else {
+                fullSigners.insert(list.issuer)
                 continue
             }
-            if all.contains(where: { $0.text == text }) { continue }
-            all.append(
-                Entry(
-                    list: list, signer: signer.keyHash, serials: Set(list.finalSerials), text: text,
-                    chain: Self.chain(from: signer, in: authorities)))
+            serials.insert(list.finalSerials, of: signer.keyHash)
+            taken.append((list, signer))
         }
-        guard all.count > entries.count else { return count }
-        all.sort { ($0.list.lastUpdate, $0.list.number, $0.text) > ($1.list.lastUpdate, $1.list.number, $1.text) }
-        var covered: [String: Set<String>] = [:]
-        (entries, listText) = ([], [])
-        for entry in all where covered[entry.signer]?.isSuperset(of: entry.serials) != true {
-            guard listText.count + entry.text.utf8.count <= Self.maximumBytes else {
-                isIncomplete = true
-                continue
-            }
-            // A list from a clock that was ahead renews nothing yet.
-            if entry.list.lastUpdate <= UTC.now { covered[entry.signer, default: []].formUnion(entry.serials) }
-            entries.append(entry)
-            listText += entry.text.utf8
-        }
-        text = listText + Set(entries.flatMap(\.chain)).sorted().joined().utf8
-        return count
+        shared.add(taken, signers)
+        return signedCount
     }
 
-    /// Whether one of the authorities has signed the list, and a revocation of it is missing here.
-    func lacks(_ list: RevocationList, signedBy authorities: [X509Certificate]) -> Bool {
-        guard let signer = authorities.first(where: list.isSigned)?.keyHash else { return false }
-        let own = entries.filter { $0.signer == signer }
-        return list.finalSerials.contains { serial in !own.contains { $0.serials.contains(serial) } }
+    /// Says which limit a list has met when it was added; nil if none.
+    func shortfall(of list: RevocationList, signedBy signers: ListSigners) -> String? {
+        guard let signer = signers.signer(of: list)?.keyHash else { return nil }
+        guard list.finalSerials.isSubset(of: serials[signer]) else { return text(ofFull: list.issuer) }
+        guard let leftOut = shared.leftOut[signer], !leftOut.isLater(than: list) else { return nil }
+        return text(ofLeftOut: list)
+    }
+
+    /// - Parameter inFile: the lists of ``TLSFiles/crl``. Each member has its own copy of those, and the status compares them.
+    func warnings(besides inFile: [RevocationList]) -> [String] {
+        let leftOut = shared.leftOut.values.filter { list in
+            !inFile.contains { $0.issuer == list.issuer && !list.isLater(than: $0) }
+        }
+        return (fullSigners.map(text(ofFull:)) + leftOut.map(text(ofLeftOut:))).sorted().abridged(to: 4)
+    }
+
+    private func text(ofFull signer: String) -> String {
+        "\(signer) has revoked more than \(maximumSerialCount) certificates, and further ones count only while they are in --crl; replace that authority"
+    }
+
+    private func text(ofLeftOut list: RevocationList) -> String {
+        "the revocation list of \(list.issuer) is in use, but too long to pass on; copy it to each member's --crl"
     }
 
     /// - Parameter chain: a verified chain, from the leaf upwards.
     func refusal(of chain: [X509Certificate]) -> TrustStore.Refusal? {
-        guard !entries.isEmpty else { return nil }
-        for (certificate, issuer) in zip(chain, chain.dropFirst()) {
-            let serial = certificate.serial
-            if entries.contains(where: { $0.serials.contains(serial) && $0.signer == issuer.keyHash }) {
-                return TrustStore.revocation(of: certificate)
-            }
+        guard !serials.isEmpty, let place = CertificateID.all(in: chain).firstIndex(where: serials.contains) else {
+            return nil
         }
-        return nil
+        return TrustStore.revocation(of: chain[place])
     }
 }

@@ -208,7 +208,15 @@ final class X509Certificate: @unchecked Sendable {
     var serial: String { Self.hex(Self.octets(X509_get0_serialNumber(pointer))) }
 
     static func hex(_ bytes: some Sequence<UInt8>) -> String {
-        bytes.map { hexadecimal($0, digits: 2) }.joined()
+        // A revocation list may have a million serial numbers, so this makes no string for each byte.
+        func digit(_ value: UInt8) -> UInt8 { value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10 }
+        var text: [UInt8] = []
+        text.reserveCapacity(2 * bytes.underestimatedCount)
+        for byte in bytes {
+            text.append(digit(byte >> 4))
+            text.append(digit(byte & 15))
+        }
+        return String(decoding: text, as: UTF8.self)
     }
 
     var isCA: Bool { X509_check_ca(pointer) == 1 }

@@ -26,7 +26,8 @@ public struct PeerListener: Hashable, Sendable {
         guard files != main.files else { return main }
         files.acceptsTLS12 = false
         if ca != nil { files.identities?.otherCA = main.files.ca }
-        let tls = try TLSContext(files, keptLists: main.keptLists)
+        let tls = try TLSContext(
+            files, keptLists: main.keptLists, keptSerials: main.revocations.withLock { $0.serials })
         guard tls.principal == main.principal else {
             throw RaftError(
                 .transport,

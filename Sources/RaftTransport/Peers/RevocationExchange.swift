@@ -6,8 +6,8 @@ package import Raft
 
 /// Passes revocation lists between members. They are signed, so that needs neither a leader nor trust in the sender.
 ///
-/// Whoever dials a member sends its lists before anything else, so no entry or vote overtakes them. It then asks once a
-/// second, and either side sends its lists again if they have changed.
+/// Whoever dials a member sends its lists before anything else. It then asks once a second, and either side sends its lists
+/// again if they have changed. Lists may be long, so a worker thread reads them.
 package final class RevocationExchange: Sendable {
     /// `raft.peer.v1.Revocations`.
     struct Message {
@@ -34,14 +34,6 @@ package final class RevocationExchange: Sendable {
         }
     }
 
-    /// The lists of this process. The version also changes with its authorities, which decide what it takes.
-    private struct Own {
-        var texts: [[UInt8]] = []
-        var reloadCounts: [Int] = []
-        var version: UInt64 = 0
-        var lists: [UInt8] = []
-    }
-
     private static let interval = TimeAmount.seconds(1)
     /// How long clients wait at a start for members that do not answer.
     private static let patience = Duration.seconds(2)
@@ -49,35 +41,35 @@ package final class RevocationExchange: Sendable {
     private let contexts: [TLSContext]
     private let logger: Logger
     private let older = Locked<Set<NodeID>>([])
-    private let cached = Locked(Own())
+    private let worker: any Loop
+    private let startedEmpty = Locked(false)
+    /// The members that have called since the start.
+    private let callers = Locked<Set<Principal>>([])
+    private let cached = Locked(KnownRevocations())
+    /// Held while the next value of `cached` is computed.
+    private let updating = CriticalSection()
     private let start = Locked<(rules: FirstExchangeRules, done: Block?)>((FirstExchangeRules(), nil))
 
-    package init(_ main: TLSContext, peers: TLSContext?, logger: Logger) {
+    package init(_ main: TLSContext, peers: TLSContext?, worker: any Loop, logger: Logger) {
         contexts = [main] + (peers.map { $0 === main ? [] : [$0] } ?? [])
+        self.worker = worker
         self.logger = logger
+        for context in contexts { context.onRevision.set { [weak self] _ in self?.update() } }
+        update()
     }
 
-    private var own: Own {
-        let texts = contexts.map { context in context.revocations.withLock { $0.text } }
-        let reloadCounts = contexts.map(\.reloadCount)
-        return cached.withLock { own in
-            guard own.texts != texts || own.reloadCounts != reloadCounts else { return own }
-            let parts = texts + contexts.map { Array($0.current.contents.signers.flatMap(\.fingerprint.utf8)) }
-            own = Own(
-                texts: texts, reloadCounts: reloadCounts, version: StableHash.fnv(Array(parts.joined())) | 1,
-                lists: Array((Set(texts).count == 1 ? [texts[0]] : texts).joined()))
-            return own
+    package var own: KnownRevocations { cached.withLock { $0 } }
+
+    private func update() {
+        updating.withLock {
+            var new = own
+            new.update(from: contexts)
+            _ = cached.withLock { exchange(&$0, with: new) }
         }
     }
 
-    /// All lists, as PEM.
-    package var lists: [UInt8] { own.lists }
-
-    /// The keys of the trusted authorities, and the revoked certificates: equal on members that agree.
-    package var summary: (authorities: Set<String>, revoked: Set<String>) {
-        let authorities = contexts.flatMap { $0.current.contents.authorities.map(\.keyHash) }
-        return (Set(authorities), Set(contexts.flatMap { context in context.revocations.withLock { $0 }.names }))
-    }
+    /// Adds revocations from this machine's own disk.
+    package func remember(_ kept: RevokedSerials) { logger.note(contexts.flatMap { $0.remember(kept) }) }
 
     /// Takes lists in PEM, and ends the connections that they revoke.
     ///
@@ -85,28 +77,28 @@ package final class RevocationExchange: Sendable {
     @discardableResult
     package func learn(_ text: [UInt8], from sender: Principal) -> [DroppedConnection]? {
         guard !text.isEmpty else { return nil }
-        let before = lists
+        let before = own.lists
         guard text != before else { return [] }
         let found = RevocationList.embedded(in: text)
         let results = contexts.map { $0.learn(found, with: text) }
         let dropped = results.flatMap(\.dropped)
-        if lists != before {
+        if own.lists != before {
             logger.notice(
-                "took a revocation list from \(sender): \(summary.revoked.count) revoked, \(dropped.count) connections ended"
+                "took a revocation list from \(sender): \(own.report.all.count) revoked, \(dropped.count) connections ended"
             )
         }
         logger.note(dropped)
         return results.contains { $0.count > 0 } ? dropped : nil
     }
 
-    /// Whether one of these lists was left out for its size.
-    package func hasLeftOut(_ text: [UInt8]) -> Bool {
+    /// Says which limit one of these lists has met when it was learned; nil if none.
+    package func shortfall(of text: [UInt8]) -> String? {
         let found = RevocationList.embedded(in: text)
-        return contexts.contains { context in
+        return contexts.flatMap { context in
             let known = context.revocations.withLock { $0 }
-            let signers = RevocationSet.signers(context.current.contents.signers, and: text)
-            return known.isIncomplete && found.contains { known.lacks($0, signedBy: signers) }
-        }
+            let signers = ListSigners(context.current.contents.signers, and: text)
+            return found.compactMap { known.shortfall(of: $0, signedBy: signers) }
+        }.first
     }
 
     // MARK: Connections
@@ -117,18 +109,31 @@ package final class RevocationExchange: Sendable {
 
     private func heard(_ member: NodeID?, isOlder: Bool) {
         if let member { older.withLock { $0 = isOlder ? $0.union([member]) : $0.subtracting([member]) } }
-        noteStart { $0.heard(member) }
+    }
+
+    /// Learns the lists of a member, and then calls `done` on any thread.
+    private func take(
+        _ lists: [UInt8], from member: Principal, atOnce: Bool = false, done: @escaping @Sendable () -> Void = {}
+    ) {
+        let work = Block { [self] in
+            learn(lists, from: member)
+            noteStart { $0.heard(member.node) }
+            done()
+        }
+        if atOnce || lists.isEmpty { work.activate() } else { worker.post(work) }
     }
 
     func offer(in table: inout ServiceTable) {
         table.register(PeerMethods.revocations) { [self] call in
             do throws(RPCStatus) {
                 let request = try Message.decode(call.request)
-                learn(request.lists, from: call.principal)
                 heard(call.principal.node, isOlder: false)
-                let own = own
-                call.respond(
-                    Message(version: own.version, lists: request.known == own.version ? [] : own.lists).encoded)
+                let isFirst = callers.withLock { $0.insert(call.principal).inserted }
+                take(request.lists, from: call.principal, atOnce: isFirst && startedEmpty.withLock { $0 }) { [self] in
+                    let own = own
+                    call.respond(
+                        Message(version: own.version, lists: request.known == own.version ? [] : own.lists).encoded)
+                }
             } catch {
                 call.fail(error)
             }
@@ -155,8 +160,10 @@ package final class RevocationExchange: Sendable {
             let answer = try? Message.decode(result.get())
             // Earlier releases have no such method.
             let isOld = result.failure?.code == .unimplemented
-            if let answer { learn(answer.lists, from: server) }
-            if answer != nil || isOld { heard(server.node, isOlder: isOld && version == .first) }
+            if answer != nil || isOld {
+                heard(server.node, isOlder: isOld && version == .first)
+                take(answer?.lists ?? [], from: server)
+            }
             guard !isOld else { return }
             // After a change there, it may take lists that it has ignored before.
             let hasTaken = answer.map { isNew || $0.version == known } ?? false
@@ -169,6 +176,10 @@ package final class RevocationExchange: Sendable {
     }
 
     // MARK: A start
+
+    /// For a process that begins without data, and so does not let its clients wait. It reads the first lists of each member on
+    /// the event loop, so that no entry or snapshot overtakes them.
+    package func readFirstListsAtOnce() { startedEmpty.withLock { $0 = true } }
 
     /// Calls `done` once this process has the lists of the other members, or cannot get them.
     package func awaitLists(of otherCount: Int, on eventLoop: any EventLoop, _ done: @escaping @Sendable () -> Void) {

@@ -96,8 +96,7 @@ struct TLSCheck {
     private static func checkLists(
         _ contents: TLSContents, _ files: TLSFiles
     ) -> (usable: [RevocationList]?, problems: [Problem]) {
-        guard let path = files.crl, let inFile = contents.lists?.all else { return (nil, []) }
-        let all = inFile.map { list in contents.renewals.first { $0.renews(list, now: UTC.now) } ?? list }
+        guard let path = files.crl, let all = contents.currentLists else { return (nil, []) }
         let signed = contents.authorities.map { authority in
             (authority: authority, lists: all.filter { $0.isSigned(by: authority) })
         }

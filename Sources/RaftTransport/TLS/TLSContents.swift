@@ -34,6 +34,11 @@ struct TLSContents: Sendable {
     /// The authorities whose lists can be verified.
     var signers: [X509Certificate] { authorities + (pair?.chain.dropFirst() ?? []) }
 
+    /// The lists in the file, or their renewals; nil without a file.
+    var currentLists: [RevocationList]? {
+        lists?.all.map { list in renewals.first { $0.renews(list, now: UTC.now) } ?? list }
+    }
+
     /// Returns the parts that differ. Of two that exclude each other, the first should be loaded.
     func changes(since old: TLSContents) -> [Part] {
         var parts: [Part] = []

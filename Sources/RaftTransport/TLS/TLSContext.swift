@@ -14,6 +14,8 @@ public final class TLSContext: Sendable {
     let files: TLSFiles
     /// The revocation lists that an earlier run has known, as PEM.
     let keptLists: [UInt8]
+    /// Whether the lists in the CA file and the kept ones are ignored.
+    private let admitsRevoked: Bool
 
     private struct State {
         var material: TLSMaterial
@@ -28,7 +30,13 @@ public final class TLSContext: Sendable {
         /// Whether lists have arrived since the last load, which may renew those in the file.
         var hasNewLists = false
     }
+    /// Event loops take this lock, so a change is made on a copy.
     let revocations: Locked<RevocationSet>
+    let revocationReport: Locked<RevocationReport>
+    /// Held while the next value of one of those two is computed.
+    private let revising = CriticalSection()
+    /// Called when the revocations or the authorities may have changed, on the thread that has changed them.
+    let onRevision = LockedFunction<Void>()
     private let state: Locked<State>
     /// Held while files are read, so that the result of the later of two reloads is kept.
     private let loading = CriticalSection()
@@ -37,14 +45,23 @@ public final class TLSContext: Sendable {
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
     public convenience init(_ files: TLSFiles) throws(RaftError) { try self.init(files, keptLists: []) }
 
-    package init(_ files: TLSFiles, keptLists: [UInt8]) throws(RaftError) {
-        var (reading, known) = (TLSReading(files), RevocationSet())
-        reading.merge(with: &known, and: keptLists)
+    /// - Parameter admitsRevoked: only for the client that brings revoked members their list.
+    package init(
+        _ files: TLSFiles, keptLists: [UInt8], keptSerials: RevokedSerials = RevokedSerials(),
+        admitsRevoked: Bool = false
+    ) throws(RaftError) {
+        var reading = TLSReading(files)
+        var known = RevocationSet()
+        known.remember(keptSerials)
+        if !admitsRevoked { reading.merge(with: &known, and: keptLists) }
         revocations = Locked(known)
         let checked = try TLSCheck(reading.complete(), files, runningAs: nil)
         guard checked.problems.isEmpty else { throw RaftError(problems: checked.problems.map(\.text)) }
         let material = try TLSMaterial(files, checked)
-        (self.files, self.keptLists) = (files, keptLists)
+        self.files = files
+        self.keptLists = keptLists
+        self.admitsRevoked = admitsRevoked
+        revocationReport = Locked(RevocationReport(known, material))
         principal = material.principal
         state = Locked(State(material: material, watched: reading.watched))
     }
@@ -68,19 +85,22 @@ public final class TLSContext: Sendable {
     /// The expiry times of the loaded files, and the results of reloads.
     public var status: TLSStatus {
         let state = state.withLock { $0 }
-        let (trust, known) = (state.material.trust, revocations.withLock { $0 })
-        let incomplete = "its revocation lists are too long to keep and pass on; give each node the file, with --crl"
+        let trust = state.material.trust
+        let known = revocations.withLock { $0 }
+        // Only members keep lists and pass them on.
+        let limits = principal.role == .peer ? known.warnings(besides: trust.lists ?? []) : []
         return TLSStatus(
             principal: principal, notBefore: state.material.certificate.notBefore,
             notAfter: state.material.certificate.notAfter,
             authorityNotAfter: trust.authorities.map(\.notAfter).filter { $0 > UTC.now }.min() ?? 0,
             listNextUpdate: trust.lists?.compactMap(\.nextUpdate).min(),
-            revokedCount: max(trust.lists?.reduce(0) { $0 + $1.count } ?? 0, known.names.count),
+            revokedCount: revocationReport.withLock { $0.all.count },
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
             droppedCount: state.droppedCount,
             ownRevocation: state.material.ownRevocation ?? known.refusal(of: state.material.chain)?.text,
-            warnings: state.material.identities.warnings + (known.isIncomplete && files.crl == nil ? [incomplete] : []),
-            validities: Validity.relevant(state.material.validities, now: UTC.now))
+            warnings: state.material.identities.warnings + limits,
+            validities: Validity.relevant(state.material.validities, now: UTC.now),
+            chain: CertificateID.all(in: state.material.chain))
     }
 
     /// Reloads the files. Uses the valid ones for every new connection, then checks every open
@@ -104,7 +124,7 @@ public final class TLSContext: Sendable {
             let old = current
             state.withLock { $0.hasNewLists = false }
             var reading = TLSReading(files, after: old.contents)
-            revocations.withLock { reading.merge(with: &$0) }
+            if !admitsRevoked { revise { reading.merge(with: &$0) } }
             let dates = (reading.contents.pair?.chain.map(\.notBefore) ?? []) + reading.listDates
             let validFrom = dates.filter { $0 >= UTC.now }.min()
             let reload = TLSReload(reading, files, replacing: old)
@@ -118,30 +138,52 @@ public final class TLSContext: Sendable {
             }
             let dropped = reload.material.map { live.drop($0.expulsion) }
             state.withLock { $0.droppedCount += dropped?.count ?? 0 }
-            let revoked = dropRevoked()
+            let revoked = applyRevocations()
             return (dropped.map { $0 + revoked }, reload.failure)
         }
     }
 
-    /// Takes the lists that a trusted authority has signed, and closes the connections that they revoke.
+    /// Takes the lists that a trusted authority has signed, and closes the connections that they revoke. Blocks for a time
+    /// that grows with the lists.
     ///
     /// - Parameter text: PEM with the intermediates that may have signed them.
     /// - Returns: the number of such lists, and the closed connections.
     func learn(_ lists: [RevocationList], with text: [UInt8] = []) -> (count: Int, dropped: [DroppedConnection]) {
-        let signers = RevocationSet.signers(current.contents.signers, and: text)
-        let (count, isNew) = revocations.withLock { known in
-            let before = known.text
-            return (known.add(lists, signedBy: signers), known.text != before)
-        }
+        let signers = ListSigners(current.contents.signers, and: text)
+        var count = 0
+        let isNew = revise { count = $0.add(lists, signedBy: signers) }
         guard isNew else { return (count, []) }
         if files.crl != nil { state.withLock { $0.hasNewLists = true } }
-        return (count, dropRevoked())
+        return (count, applyRevocations())
     }
 
-    private func dropRevoked() -> [DroppedConnection] {
+    /// See ``RevocationSet/remember(_:)``.
+    func remember(_ kept: RevokedSerials) -> [DroppedConnection] {
+        revise { $0.remember(kept) } ? applyRevocations() : []
+    }
+
+    /// Returns whether anything has changed.
+    @discardableResult
+    private func revise(_ change: (inout RevocationSet) -> Void) -> Bool {
+        revising.withLock {
+            let old = revocations.withLock { $0 }
+            var new = old
+            change(&new)
+            revocations.withLock { $0 = new }
+            return new.serials.count != old.serials.count || new.shared.text != old.shared.text
+        }
+    }
+
+    /// Closes the connections of revoked certificates, and then brings the status up to date.
+    private func applyRevocations() -> [DroppedConnection] {
         let known = revocations.withLock { $0 }
         let dropped = live.drop { known.refusal(of: $0.verified).map { Expulsion(reason: $0.text, isSudden: true) } }
         state.withLock { $0.droppedCount += dropped.count }
+        revising.withLock {
+            let report = RevocationReport(revocations.withLock { $0 }, current)
+            _ = revocationReport.withLock { exchange(&$0, with: report) }
+        }
+        onRevision(())
         return dropped
     }
 
@@ -209,6 +251,8 @@ public struct TLSStatus: Hashable, Sendable {
     package var warnings: [String] = []
     /// Everything whose expiry matters: this side's chain, the authorities and the lists.
     package var validities: [Validity] = []
+    /// The certificates whose revocation would shut this side out.
+    package var chain: [CertificateID] = []
 
     /// Problems that need an operator's attention; nil when there are none.
     public func problem(now: Int64) -> String? {

@@ -38,10 +38,11 @@ struct TLSReading {
     mutating func merge(with revocations: inout RevocationSet, and kept: [UInt8] = []) {
         let valid = changedLists.filter { $0.lastUpdate <= UTC.now }
         // An authority may have arrived after its list.
+        let inUse = (contents.lists?.all ?? []).filter { list in !valid.contains { $0 === list } }
         revocations.add(
-            valid + (contents.lists?.all ?? []) + listsInCAFile + RevocationList.embedded(in: kept),
-            signedBy: RevocationSet.signers(contents.signers, and: kept + revocations.text))
-        contents.renewals = revocations.lists
+            valid + inUse + listsInCAFile + RevocationList.embedded(in: kept),
+            signedBy: ListSigners(contents.signers, and: kept, revocations.shared.text))
+        contents.renewals = revocations.shared.entries.map(\.list)
     }
 
     /// - Throws: ``RaftError/Code/transport`` for the first file that could not be read.

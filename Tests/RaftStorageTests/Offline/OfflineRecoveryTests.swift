@@ -86,6 +86,7 @@ struct OfflineRecoveryTests {
         let disk = SimulatedFileSystem()
         try Self.prepare(disk)
         try RevocationFile(in: Self.old, fileSystem: disk).write([1, 2])
+        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
         func files() -> [String: [UInt8]] {
             disk.snapshot().filter { $0.key.hasPrefix("/data/") && !$0.key.hasSuffix("lock") }
         }
@@ -97,6 +98,7 @@ struct OfflineRecoveryTests {
         recovery.close()
         try Self.expectRecovered(disk)
         #expect(RevocationFile(in: Self.new, fileSystem: disk).read() == [1, 2])
+        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
         var after = files()
         let mark = after.removeValue(forKey: "/data/recovered")
         #expect(after == before && mark == Array("/new\n".utf8))

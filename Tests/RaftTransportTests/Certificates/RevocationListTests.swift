@@ -37,15 +37,18 @@ struct RevocationListTests {
         #expect(list.serials == certificates.map(\.serial))
     }
 
-    @Test("A list that is too long to keep is known to be missing", arguments: [3, 20_001])
+    @Test("A list that is too long to pass on revokes all the same, with a warning", arguments: [3, 20_001])
     func tooLong(count: Int) throws {
         let authority = try CertificateAuthority(name: "own")
         let list = try RevocationList.make(
             by: authority.certificate, authority.key, old: nil, adding: [],
             serials: (0..<count).map { String(0x10_0000 + $0, radix: 16) }, validity: 86_400)
         var set = RevocationSet()
-        set.add([list], signedBy: [authority.certificate])
-        #expect(set.lacks(list, signedBy: [authority.certificate]) == (count > 3))
+        let signers = ListSigners([authority.certificate])
+        set.add([list], signedBy: signers)
+        #expect(set.serials.count == count)
+        #expect((set.shortfall(of: list, signedBy: signers) == nil) == (count == 3))
+        #expect(set.warnings(besides: []).isEmpty == (count == 3) && set.warnings(besides: [list]).isEmpty)
     }
 
     @Test("A key that cannot sign lists is refused with the reason")

@@ -158,7 +158,9 @@ enum Forge {
     private static let rsaKeys = Locked<[Int: KeptKey]>([:])
 
     /// A revocation list issued by `issuer`.
-    static func list(of issuer: Forged, revoking: [Forged] = [], notBefore: Int = -1000, notAfter: Int = 3600) throws
+    static func list(
+        of issuer: Forged, revoking: [Forged] = [], holding: [Forged] = [], notBefore: Int = -1000, notAfter: Int = 3600
+    ) throws
         -> String
     {
         let list = try #require(X509_CRL_new())
@@ -173,10 +175,16 @@ enum Forge {
         }
         X509_CRL_set1_lastUpdate(list, begin)
         X509_CRL_set1_nextUpdate(list, end)
-        for item in revoking {
+        for item in revoking + holding {
             let entry = X509_REVOKED_new()
             X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(item.certificate))
             X509_REVOKED_set_revocationDate(entry, begin)
+            if holding.contains(where: { $0 === item }) {
+                let reason = try #require(ASN1_ENUMERATED_new())
+                defer { ASN1_ENUMERATED_free(reason) }
+                ASN1_ENUMERATED_set(reason, Int(CRL_REASON_CERTIFICATE_HOLD))
+                X509_REVOKED_add1_ext_i2d(entry, NID_crl_reason, UnsafeMutableRawPointer(reason), 0, 0)
+            }
             X509_CRL_add0_revoked(list, entry)
         }
         X509_CRL_sort(list)

@@ -59,7 +59,7 @@ struct RevocationSetTests {
             let text = try Forge.list(of: signer, revoking: [lab.leaf("client/x", by: signer)]) + signer.certificatePEM
             #expect(tls.learn(lists(text), with: Array(text.utf8)).count == count)
         }
-        let restarted = try TLSContext(lab.files, keptLists: tls.revocations.withLock { $0.text })
+        let restarted = try TLSContext(lab.files, keptLists: tls.revocations.withLock { $0.shared.text })
         #expect(restarted.status.revokedCount == 1)
     }
 
@@ -69,7 +69,7 @@ struct RevocationSetTests {
         for begin in [5000, -5] {
             _ = tls.learn(lists(try Forge.list(of: lab.team, revoking: [leaver], notBefore: begin)))
         }
-        #expect(tls.revocations.withLock { $0.lists }.contains { $0.lastUpdate <= UTC.now })
+        #expect(tls.revocations.withLock { $0.shared.entries }.contains { $0.list.lastUpdate <= UTC.now })
     }
 
     @Test("Lists in the CA file revoke")
@@ -77,6 +77,12 @@ struct RevocationSetTests {
         let authorities = [lab.root, lab.team].map(\.certificatePEM).joined()
         try lab.write("ca.pem", authorities + Forge.list(of: lab.team, revoking: [leaver]))
         try await lab.expect(try lab.start(), leaver, refused: "revoked")
+        let check = CertificateCheck(ca: lab.files.ca, cluster: "c", purpose: .client, roles: [.client])
+        for caller in [leaver, other] {
+            try lab.install(caller, as: "caller")
+            let problems = try check.findings(lab.directory.file("caller.pem")).compactMap(\.problem)
+            #expect(problems.count == (caller === leaver ? 1 : 0), "\(problems)")
+        }
     }
 
     @Test("A node whose file has expired starts with the renewed lists that it has kept")
@@ -92,12 +98,81 @@ struct RevocationSetTests {
         let texts = try [([leaver], -90), ([], -80), ([other], -70), ([other], -60), ([], -50)].map {
             try Forge.list(of: lab.team, revoking: $0, notBefore: $1)
         }
-        let signers = try TrustLab.chain(lab.team)
+        let signers = ListSigners(try TrustLab.chain(lab.team))
         for order in [[0, 1, 2, 3, 4], [4, 3, 2, 1, 0], [2, 4, 0, 3, 1]] {
             var set = RevocationSet()
             for place in order { set.add(lists(texts[place]), signedBy: signers) }
-            #expect(set.listText == Array((texts[4] + texts[3] + texts[0]).utf8))
+            #expect(set.shared.listText == Array((texts[4] + texts[3] + texts[0]).utf8))
         }
+    }
+
+    @Test("The editions of one authority do not displace the list of another, and those that are left out still revoke")
+    func shares() throws {
+        let signers = ListSigners(try TrustLab.chain(lab.team) + TrustLab.chain(lab.platform))
+        let own = try Forge.list(of: lab.team, revoking: [leaver, other])
+        var set = RevocationSet()
+        set.shared.maximumBytes = 4 * own.utf8.count
+        for text in [own, try Forge.list(of: lab.team, notBefore: -900)] { set.add(lists(text), signedBy: signers) }
+        for edition in 0..<10 {
+            let revoked = try lab.leaf("client/x", by: lab.platform)
+            set.add(
+                lists(try Forge.list(of: lab.platform, revoking: [revoked], notBefore: edition - 100)),
+                signedBy: signers)
+        }
+        #expect(set.shared.entries.contains { $0.text == own } && set.shared.listText.count <= set.shared.maximumBytes)
+        #expect(set.serials.count == 12 && set.warnings(besides: []).isEmpty)
+    }
+
+    @Test("An authority at its limit is refused with a warning, keeps its revocations, and takes no room from another")
+    func full() throws {
+        let signers = ListSigners(try TrustLab.chain(lab.team) + TrustLab.chain(lab.platform))
+        var set = RevocationSet(maximumSerialCount: 1)
+        let all = try [(lab.team, leaver), (lab.team, other), (lab.platform, other)].flatMap {
+            lists(try Forge.list(of: $0, revoking: [$1]))
+        }
+        set.add(all, signedBy: signers)
+        #expect(all.map { set.shortfall(of: $0, signedBy: signers) != nil } == [false, true, false])
+        #expect(set.serials.count == 2 && set.warnings(besides: all).count == 1)
+    }
+
+    @Test("A damaged line of the stored serials is counted, revokes nothing, and spares the other lines")
+    func damagedLine() {
+        var stored = RevokedSerials()
+        for authority in ["aa", "bb"] { stored.insert(["0102"], of: authority) }
+        var read = RevokedSerials()
+        let damagedCount = read.insert(encoded: Array(stored.encoded.dropLast(3)))
+        #expect(damagedCount == 1 && read.count == 1 && read["aa"] == ["0102"])
+    }
+
+    @Test("The status counts holds and lists that are not passed on, but no authority that was removed")
+    func report() throws {
+        let retired = try Forge.root("retired")
+        try lab.write("ca.pem", lab.root, retired)
+        let tls = try lab.start()
+        _ = tls.learn(lists(try Forge.list(of: retired, revoking: [leaver])))
+        #expect(tls.status.revokedCount == 1)
+        try lab.write("ca.pem", lab.root)
+        _ = try tls.reload()
+        #expect(tls.revocationReport.withLock { $0 } == RevocationReport())
+
+        try lab.writeLists()
+        let strict = try lab.start()
+        strict.revocations.withLock { $0.shared.maximumSerialCount = 1 }
+        let long = try Forge.list(of: lab.platform, revoking: [leaver], holding: [other], notBefore: -5)
+        try lab.write("crl", try Forge.list(of: lab.root) + long)
+        _ = try strict.reload()
+        #expect(strict.revocationReport.withLock { $0.listed.count } == 2 && strict.status.warnings.isEmpty)
+        #expect(strict.revocations.withLock { $0.serials.count } == 1)
+    }
+
+    @Test("Revoking a certificate that is on hold makes that final, and leaves other holds")
+    func hold() throws {
+        let authority = try CertificateAuthority(name: "own")
+        let old = lists(try Forge.list(of: lab.team, holding: [leaver, other]))[0]
+        let leaf = try TrustLab.chain(leaver)[0]
+        let new = try RevocationList.make(
+            by: authority.certificate, authority.key, old: old, adding: [leaf], validity: 60)
+        #expect(new.finalSerials == [leaf.serial] && new.heldSerials.count == 1 && new.count == 2)
     }
 
     @Test("Clients wait at a start for a majority's lists, or for those of all members that can be reached")

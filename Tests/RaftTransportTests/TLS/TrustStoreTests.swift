@@ -72,7 +72,7 @@ struct TrustStoreTests {
         let tls = try lab.start()
         let before = tls.current.trust.lists?.last
         _ = try tls.reload()
-        #expect(tls.status.revokedCount == 45_001 && tls.current.trust.lists?.last === before)
+        #expect(tls.status.revokedCount == 2 && tls.current.trust.lists?.last === before)
         try await lab.expect(tls, lab.leaf("client/b", by: lab.platform), is: "client/b")
         try await lab.expect(tls, revoked, refused: "revoked")
     }

@@ -1,0 +1,86 @@
+// The steps of `raft cert revoke` that call the cluster. They connect to revoked members too: without the list, those would
+// go on serving revoked clients.
+
+extension CertRevoke {
+    /// Refuses a revocation that would shut out this administrator, or members that the cluster needs.
+    ///
+    /// - Returns: the endpoints that must get the list, or why no member answers.
+    func checkCluster(_ options: ClientOptions, _ folder: AuthorityFolder, _ chosen: [AuthorityFolder.Issued])
+        async throws
+        -> Result<[String], Failure>
+    {
+        let context = try options.loadContext()
+        let added = Set(serial + chosen.map(\.info.serial))
+        let authority = folder.authority.keyHash
+        let own = try context.tls(.admin).context.status.chain
+        guard !own.contains(where: { $0.authority == authority && added.contains($0.serial) }) else {
+            throw Failure(
+                .refused,
+                "the context's own certificate would be revoked, and nothing was changed; run `raft cert rotate` on it, and then revoke with --earlier"
+            )
+        }
+        var revoked = try folder.revocations(in: crl, alsoTrusting: context.ca).serials
+        revoked.insert(added, of: authority)
+
+        let survey: CertificateSurvey
+        do {
+            survey = try await options.withAdmin(admitsRevoked: true) { try await CertificateSurvey.gather($0, $1) }
+        } catch let failure as Failure {
+            return .failure(failure)
+        }
+        var expiries: [NodeID: Int64] = [:]
+        for issued in chosen + folder.issued() where added.contains(issued.info.serial) {
+            if let id = issued.node { expiries[id] = max(expiries[id] ?? .min, issued.info.notAfter) }
+        }
+        let shutOut = survey.members(shutOutBy: revoked, expiries: expiries)
+        if !force, !shutOut.isEmpty {
+            // A member that was revoked a moment ago still answers this client, and may look sound.
+            let alreadyOut = survey.members.filter { survey.certificates[$0]?.isRevoked == true }
+            try await checkStopping(shutOut.union(alreadyOut), options)
+        }
+        return .success(survey.endpoints)
+    }
+
+    private func checkStopping(_ ids: Set<NodeID>, _ options: ClientOptions) async throws {
+        let refusal = try await options.withAdmin(admitsRevoked: true) {
+            try await StopCheck.refusal(ofStopping: ids, $0, $1, ignoresStrangers: true)
+        }
+        guard let refusal else { return }
+        throw Failure(
+            .refused,
+            "the list would shut out \(ids.sorted().named), which may not stop now: \(refusal). Nothing was changed; install new certificates there first, or add --force"
+        )
+    }
+
+    /// Fails unless every endpoint has stored the list.
+    func send(to checked: Result<[String], Failure>, _ options: ClientOptions, of authority: CertificateAuthority)
+        async throws
+    {
+        let repeatAdvice = "no member has confirmed the list; send it with `raft cert revoke --context FILE`"
+        // A cluster that could not be checked gets nothing, even if it would answer now.
+        let endpoints = try checked.mapError { Failure($0.code, "\($0.message); \(repeatAdvice)") }.get()
+        // A member may not know an intermediate.
+        let signer = try authority.certificatePEM()
+        let all = try PlainFile.text(crl)
+        let own = OfflineRevocations(lists: all, authorities: [signer]).neededLists
+        let answers = try await options.withAdmin(admitsRevoked: true) { client, _ in
+            await client.askEach(endpoints) { endpoint in
+                let answer = try await client.addRevocations(Array((all + signer).utf8), at: endpoint)
+                // It has taken some list, which may be that of another authority.
+                if own != all { _ = try await client.addRevocations(Array((own + signer).utf8), at: endpoint) }
+                return answer
+            }
+        }
+        for (endpoint, result) in answers {
+            let answer = CertReload.Answer(
+                endpoint: endpoint, result: result.map { ($0.certificates, $0.droppedCount) })
+            try Console.out(answer.line + "\n", orExitWith: .unwritten)
+        }
+        let errors = answers.compactMap(\.result.failure)
+        guard let error = errors.first else { return }
+        let failure = Failure(error)
+        let advice =
+            errors.count < answers.count ? "the others pass the list on, except to revoked members" : repeatAdvice
+        throw Failure(failure.code, "\(failure.message); \(advice). A member before 0.5.0 needs the file and --crl")
+    }
+}

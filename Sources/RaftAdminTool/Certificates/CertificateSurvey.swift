@@ -1,0 +1,46 @@
+/// The nodes or hosts of a cluster, and the certificates that they use.
+struct CertificateSurvey {
+    /// Those of the context file, and those that the answers name.
+    var endpoints: [String]
+    /// The ids that the cluster, or one of its groups, has in its configuration.
+    var members: Set<NodeID>
+    /// Only of those that have answered.
+    var certificates: [NodeID: MemberStatus.Certificates] = [:]
+
+    /// Returns the members that a revocation shuts out, or may shut out.
+    ///
+    /// - Parameters:
+    ///   - revoked: all that the list revokes. An earlier command may have added to it without sending it.
+    ///   - expiries: for each node of which this command revokes certificates, when the last of those expires.
+    func members(shutOutBy revoked: RevokedSerials, expiries: [NodeID: Int64]) -> Set<NodeID> {
+        members.filter { id in
+            // The others may reach a member that this command does not.
+            guard let own = certificates[id] else { return expiries[id] != nil }
+            if own.isRevoked { return false }
+            // Before 0.6.0, a member says only when the first of its certificates expires.
+            if own.inUse.isEmpty { return expiries[id].map { $0 >= own.notAfter } ?? false }
+            return own.inUse.compactMap(CertificateID.init(text:)).contains(where: revoked.contains)
+        }
+    }
+}
+
+extension CertificateSurvey {
+    /// - Throws: if nobody answers.
+    static func gather(_ client: AdminClient, _ context: ClusterContext) async throws -> CertificateSurvey {
+        if let table = try await StopCheck.groups(client, context) { return CertificateSurvey(table) }
+        return CertificateSurvey(try await Status.gather(client, context))
+    }
+
+    private init(_ table: GroupTable) {
+        self.init(endpoints: table.hosts.map(\.endpoint), members: Set(table.rows.flatMap(\.replica.voters)))
+        for list in table.lists { certificates[list.host] = list.certificates }
+    }
+
+    private init(_ cluster: ClusterStatus) {
+        let answers = cluster.nodes.compactMap(\.status)
+        let newest = cluster.leading ?? answers.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
+        self.init(
+            endpoints: cluster.nodes.map { $0.answeredAt ?? $0.address }, members: Set(newest?.members.map(\.id) ?? []))
+        for answer in answers { certificates[answer.id] = answer.certificates }
+    }
+}

@@ -1,0 +1,43 @@
+package import Raft
+
+/// What a member would revoke if it got some lists: ``RevocationSet`` for tools that work on files.
+package struct OfflineRevocations {
+    private var set = RevocationSet()
+    private let signers: ListSigners
+
+    /// Both texts are PEM. Lists that none of the authorities has signed are ignored.
+    package init(lists: String, authorities: [String]) {
+        self.init(RevocationList.embedded(in: Array(lists.utf8)), authorities)
+    }
+
+    /// - Parameter file: PEM or DER; it need not exist.
+    package init(file: String, authorities: [String]) throws(RaftError) {
+        var lists: [RevocationList] = []
+        if FileStamp(file) != nil { lists = try RevocationList.all(in: SecureFile.read(file, .list), path: file) }
+        self.init(lists, authorities)
+    }
+
+    private init(_ lists: [RevocationList], _ authorities: [String]) {
+        signers = ListSigners(authorities.flatMap(Self.certificates))
+        // Files have their own limits.
+        set.maximumSerialCount = .max
+        set.shared.maximumSerialCount = .max
+        set.shared.maximumBytes = .max
+        set.add(lists, signedBy: signers)
+    }
+
+    package var serials: RevokedSerials { self.set.serials }
+
+    /// The fewest lists that prove all revocations, as PEM.
+    package var neededLists: String { String(decoding: set.shared.listText, as: UTF8.self) }
+
+    /// Whether the certificate with which a PEM text begins is revoked, or one above it.
+    package func revokes(_ text: String) -> Bool {
+        guard let leaf = Self.certificates(in: text).first else { return false }
+        return set.refusal(of: signers.chain(from: leaf)) != nil
+    }
+
+    private static func certificates(in text: String) -> [X509Certificate] {
+        (try? X509Certificate.all(in: Array(text.utf8), path: "", .authority)) ?? []
+    }
+}
