@@ -14,7 +14,8 @@ struct RoutedDeliveryNetwork: DeliveryNetwork {
         _ done: @escaping @Sendable (Result<[BatchResult], RaftError>) -> Void
     ) {
         let request = DeliverRequest(batches, forwards: host != nil)
-        calls.continuation.yield(Call(request: request, group: group, host: host, done: done))
+        let result = calls.continuation.yield(Call(request: request, group: group, host: host, done: done))
+        if case .terminated = result { done(.failure(RaftError(.stopped, "the host is stopping"))) }
     }
 
     /// Returns when the task is cancelled.
