@@ -228,8 +228,14 @@ extension Simulation {
         }
         guard voters.contains(where: { rank($0) == .preferred }) else { return }
         let settings = profile.configuration
-        let end = scheduler.now + (settings.steadyInterval + settings.preferenceInterval) * 3 + timeout * 30
-        try wait(until: end, "L10", "no preferred member leads") { [self] in
+        var limit = (settings.steadyInterval + settings.preferenceInterval) * 3 + timeout * 30
+        let peers = leader(of: core)?.node?.status.peers ?? []
+        if peers.contains(where: { $0.wouldLeadWorse && voters.map(\.id).contains($0.id) }) {
+            // A disk that was slow must show two fast writes. A leader whose entries were lost waits up to 64 minutes.
+            for _ in 0..<2 where guest == nil { try commitWrite(among: core, "L2", "a further write did not succeed") }
+            limit += .seconds(64 * 60)
+        }
+        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") { [self] in
             leader(of: core).map { rank($0) == .preferred } ?? false
         }
         try converge(core, "L4", "the logs did not converge after the leadership transfer")

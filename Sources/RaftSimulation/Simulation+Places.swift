@@ -110,7 +110,7 @@ extension Simulation {
     }
 
     /// Proposes writes to whoever claims to lead, until one of them is acknowledged.
-    private func commitWrite(
+    func commitWrite(
         among nodes: [SimulatedNode], _ invariant: String, _ what: String, extra: Duration = .zero
     ) throws(Violation) {
         let (deadline, done) = (scheduler.now + timeout * 40 + .seconds(10) + extra, Once())
