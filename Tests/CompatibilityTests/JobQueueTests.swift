@@ -18,8 +18,7 @@ struct JobQueueTests {
             texts += new
             let adding = try queue.example(["add", "\(round % 2)"] + new)
             try await eventually("jobs are added") { adding.output.contains("added \(new[20])") }
-            let status = try await queue.raft("status", "-o", "json")
-            let leader = try #require(status.firstMatch(of: /"leader":(\d)/).flatMap { Int($0.1) })
+            let leader = try await queue.leader()
             try await queue.kill([leader])
             workers[round - 1].signal(SIGKILL)
             workers.append(try queue.example(["work"]))
@@ -57,8 +56,7 @@ struct JobQueueTests {
         }
         try await queue.work(until: ["saved"])
         try await queue.add(["recovered"], in: 2)
-        let status = try await queue.raft("status", "-o", "json")
-        let id = try #require(status.firstMatch(of: /"leader":(\d)/).flatMap { Int($0.1) })
+        let id = try await queue.leader()
         try await queue.kill([1, 2, 3])
 
         #expect(try await queue.raft("log", "dump", "--data", "new-\(id)").contains("session-command"))

@@ -59,6 +59,7 @@ struct ReleasedCommandsTests {
         let cluster = try await DevCluster()
         for command in Self.commands {
             let arguments = command.line.split(separator: " ").map(String.init)
+            if arguments.contains("--local") { try await cluster.waitUntilAllCaughtUp() }
             let ending = try await RaftProgram.run(
                 arguments + ["--context", cluster.context, "-o", "json"], in: cluster.directory.path)
             #expect(ending.code == command.code, "\(command.line): \(ending.text)\(ending.errors)")

@@ -27,6 +27,18 @@ private final class DevService {
         try await start(line, program: "raft-admin").ending()
     }
 
+    /// Counts once in the cluster `prod`. It asks again only after exit code 4, which promises that nothing happened.
+    func count() async throws -> String {
+        var text = ""
+        try await eventually("a count is acknowledged") {
+            let ending = try await start("count tea", ["RAFT_CONTEXT": "prod"]).ending()
+            guard [0, 4].contains(ending.code) else { throw Unexpected("count: \(ending.code) \(ending.errors)") }
+            text = ending.text
+            return ending.code == 0
+        }
+        return text
+    }
+
     /// Returns once the hosts are ready, with their process ids.
     func dev(_ flags: String = "", _ environment: [String: String] = [:]) async throws -> (RunningProgram, [Int32]) {
         let dev = try start("dev \(flags)", environment)
@@ -109,7 +121,7 @@ struct ActorProgramTests {
             try await eventually("all are ready", limit: .seconds(180)) {
                 hosts.allSatisfy { $0.errors.contains("ready: every group") }
             }
-            return try await service.start("count tea", ["RAFT_CONTEXT": "prod"]).ending().text
+            return try await service.count()
         }
         try FileManager.default.createDirectory(
             atPath: service.directory.file("backups"), withIntermediateDirectories: true)
@@ -163,9 +175,6 @@ struct ActorProgramTests {
         func admin(_ line: String) async throws -> RaftProgram.Ending {
             try await service.admin("\(line) --context prod --timeout 20s")
         }
-        func count() async throws -> String {
-            try await service.start("count tea", ["RAFT_CONTEXT": "prod"]).ending().text
-        }
         func expect(_ text: String, from host: RunningProgram) async throws {
             try await eventually(text, limit: .seconds(180)) {
                 guard host.isRunning else { throw Unexpected(host.errors) }
@@ -174,7 +183,7 @@ struct ActorProgramTests {
         }
         var hosts = try (1...3).map { try start($0, "--bootstrap") }
         for host in hosts { try await expect("ready: every group", from: host) }
-        #expect(try await count() == "tea: 1\n")
+        #expect(try await service.count() == "tea: 1\n")
         try await eventually("the version is raised") {
             try await admin("cluster version 4").text.hasPrefix(
                 "the lowest versions of 32 groups:\ncluster version 4\n")
@@ -205,7 +214,7 @@ struct ActorProgramTests {
         }
         hosts[0].signal(SIGTERM)
         try await expect("forgetting host 1", from: hosts[1])
-        #expect(try await count() == "tea: 2\n")
+        #expect(try await service.count() == "tea: 2\n")
     }
 
     @Test("A host reopens its audit log at SIGHUP, and ends with success at SIGTERM", .long)

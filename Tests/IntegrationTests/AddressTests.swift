@@ -62,7 +62,12 @@ struct AddressTests {
         let leader = try #require(try await cluster.members().members.first { $0.leader }?.id)
         let others = (1...3).filter { $0 != leader }
         try await cluster.stop(others[0], SIGKILL)
+        // Until then the leader would begin the removal, which no later leader could undo.
         try await eventually("the leader has noticed the missing member") {
+            let missing = try await cluster.members().members.first { $0.id == others[0] }
+            return Duration.milliseconds(missing?.heardMillisecondsAgo ?? 0) > cluster.electionTimeout
+        }
+        try await eventually("the removal of the live member is refused") {
             let ending = try await cluster.run("member", "remove", "\(others[1])", "--timeout", "3s")
             return ending.code == 1 && ending.errors.contains("node \(others[0]) has not answered")
         }

@@ -16,6 +16,14 @@ struct BenchTests {
         try HistoryFormat.operations(from: Array(Data(contentsOf: URL(fileURLWithPath: file))))
     }
 
+    /// Waits for a second and a half, and on a busy machine until the clients have made enough writes.
+    private func waitForWork(in cluster: DevCluster) async throws {
+        func commit() async throws -> Int { try await cluster.status().nodes.compactMap(\.commit).max() ?? 0 }
+        let first = try await commit()
+        try await Task.sleep(for: .milliseconds(1500))
+        try await eventually("200 more entries are committed") { try await commit() >= first + 200 }
+    }
+
     @Test("The recorded history is linearizable, although the leader is killed during the run")
     func killLeader() async throws {
         let cluster = try await DevCluster()
@@ -25,13 +33,13 @@ struct BenchTests {
                 "bench", "mixed", "--clients", "8", "--keys", "12", "--cas-ratio", "0.3", "--seconds", "600",
                 "--history", file, "-o", "json", "--timeout", "10s", "--context", cluster.context,
             ], in: cluster.directory.path)
-        // Three seconds of work, with the leader killed in the middle.
-        try await Task.sleep(for: .milliseconds(1500))
+        // At least three seconds of work, with the leader killed in the middle.
+        try await waitForWork(in: cluster)
         let leader = try await cluster.leader()
         kill(try #require(cluster.processID(of: leader)), SIGKILL)
         // Continues until the next leader has answered clients.
         try await cluster.putUntilDone("after-kill", "1")
-        try await Task.sleep(for: .milliseconds(1500))
+        try await waitForWork(in: cluster)
         bench.signal(SIGINT)
         let ending = try await bench.ending()
         #expect(ending.code == 0, "\(ending.errors)")

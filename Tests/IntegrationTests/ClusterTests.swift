@@ -77,9 +77,9 @@ struct ClusterTests {
         #expect(try JSONDecoder().decode(Entries.self, from: limited.output).more)
         #expect(try await cluster.run("range", "r/").text.hasPrefix("KEY  REVISION  VALUE\nr/1  "))
 
-        let status = try await cluster.status()
-        #expect(status.nodes.filter { $0.role == "leader" }.count == 1)
-        #expect(status.nodes.filter { $0.role == "follower" }.count == 2)
+        try await eventually("the status shows a leader and two followers") {
+            try await cluster.status().nodes.compactMap { $0.role }.sorted() == ["follower", "follower", "leader"]
+        }
         #expect(try await cluster.stop().code == 0)
     }
 

@@ -51,6 +51,9 @@ struct LeaderTests {
         try await cluster.putUntilDone("b", "2")
         try await cluster.start(first, data: "data-\(first)")
         try await cluster.putUntilDone("c", "3")
+        try await eventually("node \(first) has caught up") {
+            try await cluster.run("get", "c", "--local", "--context", "only-\(first).json").code == 0
+        }
         let second = try #require(
             try leadership(try await cluster.run("leader", "show", "-o", "json", "--timeout", "30s")).leader)
         try await cluster.stop(second)
@@ -116,7 +119,8 @@ struct LeaderTests {
         try await cluster.putUntilDone("c", "3")
         #expect(try await cluster.run("get", "a").text == "1")
         #expect(try await cluster.run("get", "b").text == "2")
-        let status = try await cluster.run("status")
-        #expect(status.text.contains("1 more voter may fail"))
+        try await eventually("the new leader has heard both followers") {
+            try await cluster.run("status").text.contains("1 more voter may fail")
+        }
     }
 }

@@ -8,13 +8,16 @@ struct LostDiskTests {
     func wiped() async throws {
         let cluster = try await DevCluster()
         try await cluster.putUntilDone("a", "1")
+        try await eventually("every member is bound to its incarnation") {
+            try await MemberTests().members(cluster).members.allSatisfy { $0.incarnation != nil }
+        }
         try await cluster.waitUntilAllCaughtUp()
         let leader = try await cluster.leader()
         let lost = leader == 1 ? 2 : 1
         let pid = try #require(cluster.processID(of: lost))
-        // The data is removed before the process is restarted, one second later.
+        // The process is restarted one second later. Removing the files one by one could take longer.
         kill(pid, SIGKILL)
-        try FileManager.default.removeItem(atPath: "\(cluster.data)/node-\(lost)")
+        try FileManager.default.moveItem(atPath: "\(cluster.data)/node-\(lost)", toPath: cluster.directory.file("lost"))
         try await eventually("node \(lost) is started again") {
             cluster.processID(of: lost).map { $0 != pid } ?? false
         }

@@ -13,6 +13,7 @@ struct MemberTests {
             let leader: Bool
             let incarnation: String?
             let zone: String?
+            let heardMillisecondsAgo: Int?
         }
         let entry: String
         let changing: Bool

@@ -6,7 +6,8 @@ import Testing
 struct StorageTests {
     @Test("The lowest quota applies whoever leads, deleting makes room, and a learner neither sets it nor gets a vote")
     func quota() async throws {
-        let cluster = try await ServedCluster(3)
+        // A large put with an unknown outcome may fill the quota and cannot be repeated, so none may meet an election.
+        let cluster = try await ServedCluster(3, electionTimeout: .seconds(2))
         for id in 1...2 { try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members) }
         try await cluster.putUntilDone("a", "1")
         try await cluster.start(3, data: "data-3", "--bootstrap", "--members", cluster.members, "--quota", "1MiB")

@@ -25,8 +25,11 @@ struct WitnessTests {
     func takesSnapshot() async throws {
         let cluster = try await cluster()
         try await cluster.stop(3)
-        // More entries than the log keeps before a snapshot.
-        try await cluster.require("bench", "put", "--total", "12000", "--clients", "64", "--value-size", "16")
+        // More entries than the log keeps before a snapshot. The total includes puts that an election discards.
+        try await eventually("the log has 12,000 entries", limit: .seconds(180)) {
+            try await cluster.require("bench", "put", "--total", "12000", "--clients", "64", "--value-size", "16")
+            return try await cluster.revision(of: "a", "1") > 12_000
+        }
         for id in 1...2 { try await cluster.require("snapshot", "trigger", "--endpoint", cluster.addresses[id]!) }
         try await cluster.start(3, data: "data-3", "--witness")
         try await eventually("the witness has applied the snapshot") {

@@ -90,10 +90,18 @@ package final class DevCluster {
         package let nodes: [NodeLine]
     }
 
+    /// Asks again while no node answers in time.
     package func status() async throws -> StatusLine {
-        let ending = try await run("status", "-o", "json", "--timeout", "2s")
-        guard ending.code == 0 else { throw Unexpected("status: \(ending.code) \(ending.errors)") }
-        return try JSONDecoder().decode(StatusLine.self, from: ending.output)
+        var output = Data()
+        try await eventually("a node reports its status") {
+            let ending = try await self.run("status", "-o", "json", "--timeout", "2s")
+            guard ending.code == 0 || ending.isTemporary else {
+                throw Unexpected("status: \(ending.code) \(ending.errors)")
+            }
+            output = ending.output
+            return ending.code == 0
+        }
+        return try JSONDecoder().decode(StatusLine.self, from: output)
     }
 
     package func leader() async throws -> Int {

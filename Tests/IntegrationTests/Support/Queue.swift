@@ -57,6 +57,17 @@ final class Queue {
         return text
     }
 
+    /// Waits until the status names a leader.
+    func leader() async throws -> Int {
+        var leader: Int?
+        try await eventually("there is a leader") {
+            let status = try await self.raft("status", "-o", "json")
+            leader = status.firstMatch(of: /"leader":(\d)/).flatMap { Int($0.1) }
+            return leader != nil
+        }
+        return try #require(leader)
+    }
+
     func example(_ arguments: [String]) throws -> RunningProgram {
         try RaftProgram.start(
             arguments, program: program,

@@ -14,7 +14,7 @@ final class ServedCluster {
     var environment: [String: String] = [:]
     private(set) var programs: [Int: RunningProgram] = [:]
     private let layout: DevLayout
-    private let electionTimeout: Duration
+    let electionTimeout: Duration
 
     var members: String { list(addresses.keys.sorted()) }
     func list(_ ids: [Int]) -> String { ids.map { "\($0)=\(addresses[$0]!)" }.joined(separator: ",") }
