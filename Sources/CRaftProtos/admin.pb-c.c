@@ -6112,7 +6112,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[14] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__field_descriptors[16] =
 {
   {
     "host",
@@ -6271,6 +6271,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "known_hosts",
+    140,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Admin__V1__ListGroupsResponse, n_known_hosts),
+    offsetof(Raft__Admin__V1__ListGroupsResponse, known_hosts),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "fixed_group_count",
+    141,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListGroupsResponse, fixed_group_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "backups",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -6285,12 +6309,14 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_groups_response__fie
 };
 static const unsigned raft__admin__v1__list_groups_response__field_indices_by_name[] = {
   4,   /* field[4] = addresses */
-  13,   /* field[13] = backups */
+  15,   /* field[15] = backups */
   11,   /* field[11] = certificates */
+  14,   /* field[14] = fixed_group_count */
   3,   /* field[3] = has_more */
   0,   /* field[0] = host */
   1,   /* field[1] = is_draining */
   9,   /* field[9] = is_retired */
+  13,   /* field[13] = known_hosts */
   8,   /* field[8] = places_groups */
   5,   /* field[5] = problem */
   2,   /* field[2] = replicas */
@@ -6299,12 +6325,13 @@ static const unsigned raft__admin__v1__list_groups_response__field_indices_by_na
   12,   /* field[12] = unreachable_hosts */
   7,   /* field[7] = zone */
 };
-static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[3 + 1] =
+static const ProtobufCIntRange raft__admin__v1__list_groups_response__number_ranges[4 + 1] =
 {
   { 1, 0 },
   { 110, 12 },
-  { 155, 13 },
-  { 0, 14 }
+  { 140, 13 },
+  { 155, 15 },
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descriptor =
 {
@@ -6314,10 +6341,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_response__descript
   "Raft__Admin__V1__ListGroupsResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListGroupsResponse),
-  14,
+  16,
   raft__admin__v1__list_groups_response__field_descriptors,
   raft__admin__v1__list_groups_response__field_indices_by_name,
-  3,  raft__admin__v1__list_groups_response__number_ranges,
+  4,  raft__admin__v1__list_groups_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__list_groups_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

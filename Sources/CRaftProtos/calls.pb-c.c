@@ -1719,7 +1719,7 @@ const ProtobufCMessageDescriptor raft__client__v1__read_trace_response__descript
   (ProtobufCMessageInit) raft__client__v1__read_trace_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_descriptors[6] =
+static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_descriptors[7] =
 {
   {
     "code",
@@ -1793,8 +1793,21 @@ static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_desc
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "are_all_disks_full",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ErrorDetail, are_all_disks_full),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__error_detail__field_indices_by_name[] = {
+  6,   /* field[6] = are_all_disks_full */
   0,   /* field[0] = code */
   5,   /* field[5] = is_held */
   3,   /* field[3] = leader_address */
@@ -1802,10 +1815,11 @@ static const unsigned raft__client__v1__error_detail__field_indices_by_name[] = 
   1,   /* field[1] = outcome */
   4,   /* field[4] = revision */
 };
-static const ProtobufCIntRange raft__client__v1__error_detail__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__client__v1__error_detail__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 6 }
+  { 12, 6 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
 {
@@ -1815,10 +1829,10 @@ const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
   "Raft__Client__V1__ErrorDetail",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ErrorDetail),
-  6,
+  7,
   raft__client__v1__error_detail__field_descriptors,
   raft__client__v1__error_detail__field_indices_by_name,
-  1,  raft__client__v1__error_detail__number_ranges,
+  2,  raft__client__v1__error_detail__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__error_detail__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

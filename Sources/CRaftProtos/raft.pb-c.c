@@ -3219,7 +3219,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__forward_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[8] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[9] =
 {
   {
     "id",
@@ -3317,8 +3317,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "are_all_disks_full",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardReply, are_all_disks_full),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
+  8,   /* field[8] = are_all_disks_full */
   2,   /* field[2] = code */
   0,   /* field[0] = id */
   7,   /* field[7] = is_held */
@@ -3328,10 +3341,11 @@ static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
   4,   /* field[4] = outcome */
   1,   /* field[1] = output */
 };
-static const ProtobufCIntRange raft__peer__v1__forward_reply__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__peer__v1__forward_reply__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 8 }
+  { 12, 8 },
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
 {
@@ -3341,10 +3355,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
   "Raft__Peer__V1__ForwardReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardReply),
-  8,
+  9,
   raft__peer__v1__forward_reply__field_descriptors,
   raft__peer__v1__forward_reply__field_indices_by_name,
-  1,  raft__peer__v1__forward_reply__number_ranges,
+  2,  raft__peer__v1__forward_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__forward_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

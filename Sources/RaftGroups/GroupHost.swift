@@ -44,6 +44,8 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     /// The settings of every replica.
     package var template: Configuration { context.template }
     package var placesGroups: Bool { context.placesGroups }
+    /// 0 unless the host runs actors.
+    package var fixedGroupCount: Int { context.settings.layout?.names.count ?? 0 }
     package var generation: HostGeneration { context.generation }
     package var clusterGeneration: ClusterGeneration { generation.of(context.disk) }
     package var status: HostStatus { published.status.withLock { $0 } }

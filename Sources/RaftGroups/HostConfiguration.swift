@@ -91,6 +91,8 @@ public struct HostStatus: Hashable, Sendable {
 
     /// The addresses of the other hosts.
     package var addresses: [String] = []
+    /// The ids of those hosts, and of this one.
+    package var knownHosts: [NodeID] = []
     /// Why the host as a whole makes no progress.
     package var problem: String?
     /// The groups whose state machine does not get on with committed entries.

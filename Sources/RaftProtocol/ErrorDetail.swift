@@ -13,17 +13,21 @@ package struct ErrorDetail: Hashable, Sendable {
     /// ``RaftTransport/RPCStatus/init(future:_:)``. 0 for other errors.
     package var revision: UInt64
     fileprivate var isHeld: Bool
+    /// See ``RaftError/areAllDisksFull``.
+    package var areAllDisksFull: Bool
 
     package var kind: RaftError.Code { RaftError.Code(named: code) }
 
     package init(
-        code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0, isHeld: Bool = false
+        code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0, isHeld: Bool = false,
+        areAllDisksFull: Bool = false
     ) {
         self.code = code
         self.outcome = outcome
         self.leader = leader
         self.revision = revision
         self.isHeld = isHeld
+        self.areAllDisksFull = areAllDisksFull
     }
 
     package func encoded() -> [UInt8] {
@@ -39,6 +43,7 @@ package struct ErrorDetail: Hashable, Sendable {
         message.leader_address = arena.string(leader?.clientAddress ?? "")
         message.revision = revision
         message.is_held = isHeld ? 1 : 0
+        message.are_all_disks_full = areAllDisksFull ? 1 : 0
         return ProtobufCodec.encode(message)
     }
 
@@ -53,7 +58,8 @@ package struct ErrorDetail: Hashable, Sendable {
                 outcome: message.pointee.outcome == RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED
                     ? .nothingHappened : .unknown,
                 leader: id == 0 ? nil : LeaderHint(id: NodeID(id), address: address.isEmpty ? nil : address),
-                revision: message.pointee.revision, isHeld: message.pointee.is_held != 0)
+                revision: message.pointee.revision, isHeld: message.pointee.is_held != 0,
+                areAllDisksFull: message.pointee.are_all_disks_full != 0)
         }
     }
 }
@@ -84,7 +90,8 @@ extension RPCStatus {
             default: .internal
             }
         let detail = ErrorDetail(
-            code: error.code.description, outcome: error.outcome, leader: error.leader, isHeld: error.isHeld)
+            code: error.code.description, outcome: error.outcome, leader: error.leader, isHeld: error.isHeld,
+            areAllDisksFull: error.areAllDisksFull)
         self.init(code, error.message, details: detail.encoded())
     }
 

@@ -12,7 +12,8 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         /// The cluster refused the call, for example because a value is too large or a key invalid. The call had no
         /// effect, and would be refused again.
         public static let refused = Code("refused")
-        /// No leader was found, or no node could be reached, before the deadline. The call had no effect.
+        /// No leader was found, or no node could be reached, before the deadline; or the disks of all voters are full.
+        /// The call had no effect.
         public static let unavailable = Code("unavailable")
         /// The write was sent, but its result did not arrive. It may have been applied, or may still be. Check before
         /// you repeat it.

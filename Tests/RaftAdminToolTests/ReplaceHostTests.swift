@@ -23,11 +23,12 @@ struct ReplaceHostTests {
         let groups: [String: [NodeID]] = ["a": [1, 2, 3], "b": [1, 2, 3]]
         let three = [host(1, groups), host(2, groups), host(3, groups)]
         let table = GroupTable(three + [host(4, [:]), host(5, [:])])
-        #expect(try HostRetirement.moves(from: 3, in: table).map(\.target) == [4, 5])
+        #expect(try HostRetirement.moves(from: [3], in: table).map(\.target) == [4, 5])
         #expect(
-            #expect(throws: Failure.self) { try HostRetirement.moves(from: 3, in: GroupTable(three)) }?.code == .refused
+            #expect(throws: Failure.self) { try HostRetirement.moves(from: [3], in: GroupTable(three)) }?.code
+                == .refused
         )
-        #expect(#expect(throws: Failure.self) { try HostRetirement.moves(from: 9, in: table) }?.code == .absent)
+        #expect(#expect(throws: Failure.self) { try HostRetirement.moves(from: [9], in: table) }?.code == .absent)
     }
 
     @Test("A host may not stop while another one catches up, or its zone is needed for copies")

@@ -1,3 +1,4 @@
+import Raft
 import RaftApplication
 import RaftSimulation
 import TestSupport
@@ -14,6 +15,19 @@ struct EffectTests {
         try cluster.advance(by: .seconds(5))
         #expect(cluster.effects.map(\.effect) == ["a"])
         #expect(try cluster.propose(.cancel("")) == 0)
+    }
+
+    @Test("In a drill an effect waits, unless the drill is told to run it", arguments: [false, true])
+    func drill(isTold: Bool) throws {
+        let configure: @Sendable (inout Configuration) -> Void = {
+            $0.environment.isOnHostOfDrill = true
+            $0.performsEffectsInDrill = isTold
+        }
+        let cluster = try TestCluster(configure: configure) { Reminders() }
+        try cluster.propose(.set("a", after: .zero))
+        try cluster.advance(by: .seconds(5))
+        #expect(cluster.effects.count == (isTold ? 1 : 0))
+        #expect(try cluster.propose(.cancel("")) == (isTold ? 0 : 1))
     }
 
     @Test("The next leader repeats an effect whose end is not in the log, with the same id")

@@ -1,4 +1,5 @@
 import Raft
+import RaftStorage
 import TestSupport
 import Testing
 
@@ -25,14 +26,44 @@ struct RestoredHostTests {
         host.context.publishGeneration()
     }
 
-    @Test("An empty host does not join a drill that calls it")
-    func drill() throws {
+    @Test("An empty host does not join a restored copy that calls it")
+    func copy() throws {
         let lab = try HostLab(starting: [])
         for host in lab.world.hosts.prefix(3) { host.strangers = [4, 5] }
         try restore(4, HostGeneration(id: 1 << 48), in: lab)
         try lab.start(1, 2, 3)
         try lab.pass(seconds: 5)
         #expect(lab.world.hosts.compactMap(\.host?.generation.id) == [0, 0, 0, 1 << 48])
+    }
+
+    private static let drill = HostGeneration(id: 1 << 48 | 0xD11_1D11)
+
+    @Test("An empty host without a list joins a drill only if it is told to", arguments: [false, true])
+    func joining(joinsDrill: Bool) throws {
+        let lab = try HostLab(starting: [])
+        lab.world.host(1).strangers = [2, 3, 4, 5]
+        try lab.start(1)
+        let empty = try #require(lab.world.host(1).host)
+        if joinsDrill { empty.context.connections.joinsDrill = true }
+        try restore(4, Self.drill, in: lab)
+        try lab.pass(seconds: 5)
+        #expect(empty.generation.isDrill == joinsDrill)
+    }
+
+    @Test("A drill calls and announces the addresses of its restore, whatever its settings say")
+    func addresses() throws {
+        let lab = try HostLab(starting: [1])
+        let hosts = try ClusterConfiguration(voters: [
+            .init(id: 1, address: "drill:1"), .init(id: 2, address: "drill:2"),
+        ])
+        lab.world.host(1).host?.log.keep(notes: HostMemory.notes(restoring: Self.drill, saved: [], on: hosts)) { _ in }
+        try lab.pass(seconds: 1)
+        try lab.kill(1)
+        try lab.start(1)
+        let host = try #require(lab.world.host(1).host)
+        #expect(host.context.connections.beat.address == "drill:1")
+        #expect(host.status.addresses == ["drill:2"])
+        #expect(host.status.knownHosts == [1, 2])
     }
 
     @Test("A later attempt to replace the same hosts supersedes the earlier ones, and a drill none")

@@ -103,4 +103,13 @@ struct CallPolicyTests {
     func lateRead() {
         #expect(judge(RPCStatus(.deadlineExceeded, "x"), isRead: true) == .elsewhere)
     }
+
+    @Test("A write waits for one full disk, and fails at once if all are full")
+    func fullDisks() {
+        let one = RPCStatus(RaftError(.outOfSpace, "full"))
+        #expect(CallPolicy.judge(one, isRead: false, endpoint: "a") == .later)
+        let all = RPCStatus(RaftError.allDisksFull("full"))
+        #expect(
+            CallPolicy.judge(all, isRead: false, endpoint: "a") == .give(up: RaftClientError(.unavailable, "a: full")))
+    }
 }

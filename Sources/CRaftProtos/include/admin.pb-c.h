@@ -1170,10 +1170,19 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   size_t n_unreachable_hosts;
   uint64_t *unreachable_hosts;
+  /*
+   * The ids of the hosts that it knows, its own among them. Empty before 0.6.0, and while it starts.
+   */
+  size_t n_known_hosts;
+  uint64_t *known_hosts;
+  /*
+   * The number of groups of a service of actors. 0 for other programs, and before 0.6.0.
+   */
+  uint64_t fixed_group_count;
 };
 #define RAFT__ADMIN__V1__LIST_GROUPS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_groups_response__descriptor) \
-    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, NULL, NULL, 0,NULL }
+    , 0, 0, 0,NULL, 0, 0,NULL, (char *)protobuf_c_empty_string, 0,NULL, NULL, (char *)protobuf_c_empty_string, 0, 0, NULL, NULL, 0,NULL, 0,NULL, 0 }
 
 
 struct  Raft__Admin__V1__ChangeGroupsRequest

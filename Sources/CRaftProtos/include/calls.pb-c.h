@@ -310,10 +310,14 @@ struct  Raft__Client__V1__ErrorDetail
    * Whether the call is held, because one like it has trapped or hangs. Missing before 0.6.0.
    */
   protobuf_c_boolean is_held;
+  /*
+   * With outOfSpace: no voter has room, so a repetition is of no use until space is freed. Missing before 0.6.0.
+   */
+  protobuf_c_boolean are_all_disks_full;
 };
 #define RAFT__CLIENT__V1__ERROR_DETAIL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__error_detail__descriptor) \
-    , (char *)protobuf_c_empty_string, RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0 }
+    , (char *)protobuf_c_empty_string, RAFT__CLIENT__V1__OUTCOME__NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0, 0 }
 
 
 /*

@@ -629,10 +629,11 @@ struct  Raft__Peer__V1__ForwardReply
    * As in raft.client.v1.ErrorDetail.
    */
   protobuf_c_boolean is_held;
+  protobuf_c_boolean are_all_disks_full;
 };
 #define RAFT__PEER__V1__FORWARD_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_reply__descriptor) \
-    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0 }
+    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 typedef enum {

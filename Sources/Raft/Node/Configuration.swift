@@ -83,6 +83,10 @@ public struct Configuration: Sendable {
     /// write to the cluster and see how many bytes pass between data centers could learn something about the values that
     /// others write at the same moment. Turn it off if that matters.
     public var compressesForDistantMembers = true
+    /// Whether a node or host without data may become a member of a drill. Never set it in production.
+    public var joinsDrill = false
+    /// Whether effects run in a drill, too. Otherwise they wait there, because they would call the systems of production.
+    public var performsEffectsInDrill = false
     /// How many bytes of applied entries stay in memory for peers that are slightly behind.
     public var maximumTailBytes = 32 << 20
     /// How many entries a learner may lag behind the leader and still be promoted to voter.

@@ -10,6 +10,8 @@ package struct NodeEnvironment: Sendable {
     package var needsPeerAddresses = false
     /// Nil unless the node is one of many groups on a host.
     package var share: HostShare?
+    /// Whether that host belongs to a drill. The generation of a group does not tell.
+    package var isOnHostOfDrill = false
     /// Returns the members that ran a release before 0.5.0 when they last answered. A hello does not tell 0.4.0 from 0.5.0.
     package var olderMembers: (@Sendable () -> Set<NodeID>)?
 
@@ -50,6 +52,8 @@ package struct NodeEnvironment: Sendable {
     package var stateBudget: StateBudget?
     /// Whether an encoded command only removes data, so that it is accepted on a full disk.
     package var freesSpace: (@Sendable (ArraySlice<UInt8>) -> Bool)?
+    /// Whether ``freesSpace`` may accept an encoded command at another time.
+    package var mayFreeSpace: (@Sendable (ArraySlice<UInt8>) -> Bool)?
 
     // MARK: Simulations
 

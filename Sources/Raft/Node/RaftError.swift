@@ -190,6 +190,16 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the call is held, because one like it has trapped or hangs: see `docs/library/traps.md`.
     public var isHeld: Bool { contents.cause is Hold }
 
+    private struct AllDisksFull {}
+
+    /// Creates the refusal of a write that no voter has room for.
+    package static func allDisksFull(_ message: String) -> RaftError {
+        RaftError(.outOfSpace, message, cause: AllDisksFull())
+    }
+
+    /// Whether a repetition is of no use until somebody frees space.
+    package var areAllDisksFull: Bool { contents.cause is AllDisksFull }
+
     package var corruption: Corruption? { contents.corruption }
     /// What the message says, as a value, for callers that need more than ``code``. It does not cross the network.
     package var cause: (any Sendable)? { contents.cause }

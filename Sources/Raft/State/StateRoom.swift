@@ -70,6 +70,22 @@ extension NodeState {
         }
     }
 
+    /// Whether ``admitsWhenFull(_:)`` may change its answer although nobody frees space, as it does just after a start.
+    func mayAdmitSoonWhenFull(_ proposal: Proposal) -> Bool {
+        guard let mayFreeSpace = settings.environment.mayFreeSpace else { return false }
+        if let group = proposal.group {
+            var hasRemoval = false
+            group.forEachPayload { hasRemoval = hasRemoval || mayFreeSpace(Array($0)[...]) }
+            return hasRemoval
+        }
+        return switch proposal.kind {
+        case .command: mayFreeSpace(proposal.payload[...])
+        case .sessionCommand: mayFreeSpace(proposal.payload.dropFirst(SessionRequest.headerSize))
+        case .session: room.ofState == nil && oldestWriteAge <= timing.electionTimeout.upperBound
+        case .blank, .configuration: false
+        }
+    }
+
     mutating func noteRoom(_ change: StateRoom.Change, _ effects: inout Effects) {
         switch change {
         case .budget(let budget): room.budget = budget

@@ -209,17 +209,32 @@ struct GroupRecover: AsyncParsableCommand {
             replica counts as committed. Never use it for hosts that are merely cut off. It is refused if the group has a leader, a \
             majority answers, or another host that answers holds more, or as much with a lower id.
 
+            With --lost, it recovers every group that has no majority without those hosts, each from its best replica. All other \
+            hosts must answer. Progress goes to standard error, and the same command does what is left.
+
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The group's name.") var name: String
+    @Argument(help: "The group's name.") var name: String?
     @Option(
         help: ArgumentHelp("The host that has survived.", valueName: "id"), transform: { try NodeArgument(parsing: $0) }
     )
-    var on: NodeArgument
+    var on: NodeArgument?
+    @Option(
+        help: ArgumentHelp("In place of a name and --on: all hosts that are lost, such as 2,3.", valueName: "ids"),
+        transform: { try HostsArgument(parsing: $0) })
+    var lost: HostsArgument?
     @OptionGroup var options: ClientOptions
 
+    func validate() throws {
+        let isForOne = name != nil && on != nil && lost == nil
+        let isForAll = name == nil && on == nil && lost != nil
+        guard isForOne || isForAll else { throw ValidationError("give a group's name and --on, or only --lost") }
+    }
+
     func run() async throws {
+        if let lost { return try await ServiceRecovery(lost: lost.ids, options: options).run() }
+        guard let name, let on else { return }
         try await Group.make(
             .recover(name), at: on.id, options,
             "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"

@@ -10,36 +10,45 @@ struct ReplaceHost: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    private static let concurrentCount = 8
-
-    @Argument(help: "The id of the host to replace.", transform: { try NodeArgument(parsing: $0) }) var old:
-        NodeArgument
+    @Argument(
+        help: "The id of the host to replace, or those of several to retire, such as 1,4.",
+        transform: { try HostsArgument(parsing: $0) })
+    var old: HostsArgument
     @Argument(help: "The id of the host that takes its place.", transform: { try NodeArgument(parsing: $0) }) var new:
         NodeArgument?
     @OptionGroup var options: ClientOptions
 
+    func validate() throws {
+        guard new == nil || old.ids.count == 1 else {
+            throw ValidationError("a new host takes the place of one old host; to retire several, name no new one")
+        }
+    }
+
     func run() async throws {
-        guard let new else { return try await HostRetirement(host: old.id, options: options).run() }
+        guard let new, let old = old.ids.first else {
+            return try await HostRetirement(hosts: old.ids, options: options).run()
+        }
         let count = try await options.withAdmin(saysWaiting: false) { client, context in
             let endpoint = try await GroupTable.find(new.id, client, context)
             let table = try await client.retrying(for: options.timeout.duration) {
                 try await GroupTable(client, context)
             }
-            let names = Self.groups(from: old.id, to: new.id, in: table)
+            try table.checkExistence(of: [old])
+            let names = Self.groups(from: old, to: new.id, in: table)
             try await Self.move(
-                names.map { ($0, new.id) }, from: old.id, at: endpoint, client, timeout: options.timeout.duration)
+                names.map { ($0, new.id) }, from: old, at: endpoint, client, timeout: options.timeout.duration)
             var lostCount = 0
-            for row in table.rows where row.replica.learners.contains(old.id) && !names.contains(row.replica.group) {
+            for row in table.rows where row.replica.learners.contains(old) && !names.contains(row.replica.group) {
                 let name = row.replica.group
-                let removal = "`raft member remove \(old.id) --group \(name)` removes it"
-                let held = table.lists.first { $0.host == old.id }?.replicas.contains { $0.group == name }
-                guard old.id == new.id, held == false else {
-                    Console.error("host \(old.id) is a learner of group \(name); \(removal)")
+                let removal = "`raft member remove \(old) --group \(name)` removes it"
+                let held = table.lists.first { $0.host == old }?.replicas.contains { $0.group == name }
+                guard old == new.id, held == false else {
+                    Console.error("host \(old) is a learner of group \(name); \(removal)")
                     continue
                 }
                 lostCount += 1
                 Console.error(
-                    "host \(old.id) has lost its learner of group \(name), which may have been a voter; `raft group move \(name) --from \(old.id) --to \(old.id)` makes it one, and \(removal)"
+                    "host \(old) has lost its learner of group \(name), which may have been a voter; `raft group move \(name) --from \(old) --to \(old)` makes it one, and \(removal)"
                 )
             }
             guard lostCount == 0 else {
@@ -47,16 +56,15 @@ struct ReplaceHost: AsyncParsableCommand {
                     .refused, "\(names.count) groups are moved, and \(lostCount) need one of the commands above")
             }
             // Only the old host may be silent: groups on the others would be overlooked.
-            let silent = table.hosts.filter { $0.result.failure != nil }.map(\.endpoint)
-            guard silent.count <= (table.lists.contains { $0.host == old.id } ? 0 : 1) else {
+            if let doubt = table.doubtAboutGroups(besides: [old]) {
                 throw Failure(
                     .unknown,
-                    "\(names.count) groups are moved, but \(silent.joined(separator: ", ")) did not answer and may have more; repeat the command when they do"
+                    "\(names.count) groups are moved, but \(doubt) and may have more; repeat the command when they do"
                 )
             }
             return names.count
         }
-        try Group.say("\(count) groups are moved from host \(old.id) to \(new.id)", options)
+        try Group.say("\(count) groups are moved from host \(old) to \(new.id)", options)
     }
 
     /// The groups that still need their move.
@@ -81,33 +89,13 @@ struct ReplaceHost: AsyncParsableCommand {
         _ names: [(name: String, target: NodeID)], from source: NodeID, at endpoint: String,
         _ client: some ClusterAdministration, timeout: Duration
     ) async throws(Failure) {
-        let errors = await withTaskGroup(of: (String, RaftClientError?).self) { moves in
-            var (waiting, doneCount, errors) = (names[...], 0, [RaftClientError]())
-            func beginNext() {
-                guard let (name, target) = waiting.popFirst() else { return }
-                moves.addTask {
-                    do throws(RaftClientError) {
-                        try await client.change(.move(name, from: source, to: target), at: endpoint, timeout: timeout)
-                        return (name, nil)
-                    } catch { return (name, error) }
-                }
-            }
-            for _ in 0..<Self.concurrentCount { beginNext() }
-            while let (name, error) = await moves.next() {
-                doneCount += 1
-                Console.error("\(doneCount) of \(names.count): \(name): \(error?.message ?? "moved")")
-                if let error { errors.append(error) }
-                beginNext()
-            }
-            return errors
+        let errors = await EachGroup.run(names, name: { $0.name }) { move throws(RaftClientError) in
+            try await client.change(.move(move.name, from: source, to: move.target), at: endpoint, timeout: timeout)
+            return "moved"
         }
-        guard !errors.isEmpty else { return }
-        throw Failure(
-            errors.count { $0.code == .refused } == names.count ? .refused : .unknown,
-            "\(errors.count) of \(names.count) groups are not moved, for the reasons above"
-                + (errors.contains { $0.code != .refused }
-                    ? "; large groups need a longer --timeout"
-                    : "; `raft group replace-host \(source)` chooses the targets")
-        )
+        let advice =
+            errors.contains { $0.code != .refused }
+            ? "large groups need a longer --timeout" : "`raft group replace-host \(source)` chooses the targets"
+        try EachGroup.check(errors, of: names.count, done: "moved", advice: advice)
     }
 }

@@ -38,11 +38,19 @@ struct MemberCopies: AsyncParsableCommand {
             """)
 
     @Argument(help: "The number of zones.") var zones: Int
+    @Flag(help: "On hosts: change every group. --timeout applies to each, and the same command does what is left.")
+    var allGroups = false
     @OptionGroup var options: ZoneChangeOptions
 
     func validate() throws {
         guard (1...255).contains(zones) else { throw ValidationError("\(zones) zones: must be 1 to 255") }
+        if allGroups, options.change.client.group != nil || options.change.ifEntry != nil {
+            throw ValidationError("--group and --if-entry are for one group; leave them out, or --all-groups")
+        }
     }
 
-    func run() async throws { try await options.make(.durableZones(zones)) }
+    func run() async throws {
+        guard allGroups else { return try await options.make(.durableZones(zones)) }
+        try await ServiceCopies(zoneCount: zones, isForced: options.force, options: options.change.client.client).run()
+    }
 }

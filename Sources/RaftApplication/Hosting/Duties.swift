@@ -74,6 +74,12 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
+    private var withholdsEffects: Bool {
+        guard let node, !node.settings.performsEffectsInDrill else { return false }
+        if node.settings.environment.isOnHostOfDrill { return true }
+        return !isOnHost && node.clusterGenerationID.map(Succession.isDrill) == true
+    }
+
     var gauges: [String: Double] {
         var gauges = (status ?? AgendaStatus()).gauges
         gauges["effect_failures"] = Double(state.withLock { $0.failureCount })
@@ -181,11 +187,12 @@ final class Duties<Machine: Application>: Sendable {
             }
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
+        let isWithheld = context.effects.count > 0 && withholdsEffects
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
             }
-            let performer = state.performer
+            let performer = isWithheld ? nil : state.performer
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
@@ -217,7 +224,14 @@ final class Duties<Machine: Application>: Sendable {
             )
         }
         checkTime(now)
-        if performer == nil, context.effects.count > 0 { awaitPerformer() }
+        if isWithheld {
+            guard isTimeToWarn(now) else { return }
+            logger.notice(
+                "a drill runs no effects (\(context.effects.count) waiting), unless it starts with --drill-effects (performsEffectsInDrill)"
+            )
+        } else if performer == nil, context.effects.count > 0 {
+            awaitPerformer()
+        }
     }
 
     private static func limits(of effect: Machine.Effect, _ id: EffectID, _ traps: ReplicaTraps?) -> EffectLimits {

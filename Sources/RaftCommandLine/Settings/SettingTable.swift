@@ -113,6 +113,9 @@ package enum SettingTable {
                 "--join", .host, .on { try $0.begin(.join) },
                 "Start with an empty directory: after the loss of a disk, or with --members as an added host."),
             Setting(
+                "--join-drill", .both, .on { $0.process.node.joinsDrill = true },
+                "With an empty directory, also accept a drill as the cluster to join. Never set it in production."),
+            Setting(
                 "--only-listed-hosts", .host, .on { $0.process.acceptsUnlistedHosts = false },
                 "Refuse hosts that --members does not name, even with a valid certificate. Every start then needs --members."
             ),
@@ -350,6 +353,9 @@ package enum SettingTable {
             Setting(
                 "--effect-timeout", .host, .time(\.process.effectTimeout, .upToADay),
                 "Cancel and repeat an effect after this time."),
+            Setting(
+                "--drill-effects", .host, .on { $0.process.node.performsEffectsInDrill = true },
+                "Run effects in a drill, too. Without this they wait there."),
             Setting(
                 "--max-connections", .both, .integer(\.maximumConnections, 16...65_536),
                 "The maximum number of connections; a part of them is reserved for members."),

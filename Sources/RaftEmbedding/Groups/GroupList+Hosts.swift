@@ -14,6 +14,8 @@ extension GroupList {
         problem = status.problem
         zone = host.template.zone
         placesGroups = host.placesGroups
+        knownHosts = status.knownHosts
+        fixedGroupCount = UInt64(host.fixedGroupCount)
         isDraining = status.isDraining
         isRetired = status.isRetired
         for name in names.prefix(Self.pageCount) {

@@ -100,8 +100,9 @@ final class GroupServer<Node: ServingNode>: Sendable {
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
         replays = HostReplayChecks(shared)
-        replicas = LocalReplicas(makeClientLoop: calls.makeLoop) { [replays] plan throws(RaftError) in
+        replicas = LocalReplicas(makeClientLoop: calls.makeLoop) { [replays, weak host] plan throws(RaftError) in
             var configuration = plan.configuration
+            configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             return try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
         }
@@ -136,7 +137,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
         let check = ReleaseCheck(of: Node.self, initial: nil, shared.settings, logger: shared.logger)
         do {
             try check.compareWithEarlier(hasData: !host.log.contents.replicas.isEmpty)
-            try await check.compareWithHosts(on: wire)
+            // The settings of a drill may list the hosts of production.
+            if !host.generation.isDrill { try await check.compareWithHosts(on: wire) }
         } catch {
             await withCheckedContinuation { closed in
                 disk.post(

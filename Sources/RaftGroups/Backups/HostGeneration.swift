@@ -19,6 +19,8 @@ package struct HostGeneration: Hashable, Sendable {
         self.superseded = Array(superseded.prefix(ClusterConfiguration.maximumMemberCount))
     }
 
+    package var isDrill: Bool { Succession.isDrill(id) }
+
     /// Reads the stored form.
     init(id: UInt64, records: [UInt64]) {
         let stored = ClusterGeneration(id: id, records: records)
@@ -47,6 +49,12 @@ package struct HostGeneration: Hashable, Sendable {
 
     /// Why this host has nothing to do with one of another generation.
     package func refusal(of other: UInt64, on host: NodeID) -> String {
-        "host \(host) has generation \(String(other, radix: 16)), not \(String(id, radix: 16)): a restore lies between them. Stop the hosts from before it, and restore all others with the same file and options"
+        if isDrill != Succession.isDrill(other) {
+            return isDrill
+                ? "host \(host) is not of this drill; an empty host joins it only with --join-drill (joinsDrill)"
+                : "host \(host) belongs to a drill, and is ignored; an empty host joins it only with --join-drill (joinsDrill)"
+        }
+        return
+            "host \(host) has generation \(String(other, radix: 16)), not \(String(id, radix: 16)): a restore lies between them. Stop the hosts from before it, and restore all others with the same file and options"
     }
 }

@@ -51,7 +51,7 @@ package struct HostRestore {
             contents.replicas.append((name, plan, snapshot))
         }
         contents.deleted = backup.deleted
-        contents.notes = HostMemory.notes(restoring: generation, saved: elsewhere, on: hosts.voters)
+        contents.notes = HostMemory.notes(restoring: generation, saved: elsewhere, on: hosts)
         try contents.write(to: path, cluster: cluster, host: host, incarnation: draw(), fileSystem: fileSystem)
         return contents.replicas.count
     }

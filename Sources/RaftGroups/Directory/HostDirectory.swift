@@ -226,6 +226,7 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
     private func forget(_ host: NodeID) {
         metHosts[host] = nil
         memory[host: host] = nil
+        memory.forget(drillHost: host)
         connections.forget(host)
         // A group whose founders are all gone can be founded again.
         for name in memory.claimedNames

@@ -21,6 +21,7 @@ package final class DamagedHost: HostConnectionsOwner, @unchecked Sendable {
             template.id, hosts: hosts, zone: template.zone, timers: HostTimers(template), network, on: loop,
             logger: logger)
         (connections.beat.isStalled, connections.beat.isDraining) = (true, true)
+        connections.joinsDrill = template.joinsDrill
         connections.beat.groupCount = layout.names.count
         (open, self.reason, self.agreed) = (Set(layout.names), reason, agreed)
     }

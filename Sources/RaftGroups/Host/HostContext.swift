@@ -58,6 +58,7 @@ final class HostContext: @unchecked Sendable {
         publishedDisk = Locked(directory.identity.incarnation)
         connections = HostConnections(
             id, hosts: hosts, zone: template.zone, timers: timers, network, on: loop, logger: logger)
+        connections.joinsDrill = template.joinsDrill
         connections.beat.groupCount = settings.layout?.names.count ?? 0
         log = try SharedLog(
             directory: directory, maximumBytes: settings.maximumLogBytes, loop: loop, disk: loops.disk,
@@ -71,6 +72,19 @@ final class HostContext: @unchecked Sendable {
         memory.load()
         publishGeneration()
         publishDisk()
+        adoptAddressesOfDrill()
+    }
+
+    /// A drill may run with the settings of production, whose addresses it must neither call nor announce.
+    private func adoptAddressesOfDrill() {
+        let hosts = memory.drillHosts
+        guard let own = hosts[id] else { return }
+        if connections.listed.contains(where: { hosts[$0.key] != $0.value }) {
+            logger.notice(
+                "this host of a drill is at \(own), as it was restored; it ignores the addresses of hosts in its settings"
+            )
+        }
+        connections.replaceList(by: hosts)
     }
 
     // MARK: Identity

@@ -179,12 +179,26 @@ final class HostMemory {
         set { write("roll", newValue.map(\.rawValue)) }
     }
 
-    static func notes(restoring generation: HostGeneration, saved: [String], on hosts: [NodeID]) -> [String: [UInt8]] {
-        var notes: [String: [UInt8]] = ["format": [4], "roll": note(hosts.map(\.rawValue))]
+    static func notes(restoring generation: HostGeneration, saved: [String], on hosts: ClusterConfiguration) -> [String:
+        [UInt8]]
+    {
+        var notes: [String: [UInt8]] = ["format": [4], "roll": note(hosts.voters.map(\.rawValue))]
         notes["restored"] = note(generation.stored)
         for name in saved { notes["saved \(name)"] = note([1]) }
+        if generation.isDrill {
+            for host in hosts.members { notes["drill \(host.id)"] = note([1]) + Array(host.address.utf8) }
+        }
         return notes
     }
+
+    /// The addresses with which this host was restored as a drill; empty for any other host.
+    var drillHosts: [NodeID: String] {
+        keys(after: "drill ").compactMap { UInt64($0) }.reduce(into: [:]) { hosts, id in
+            hosts[NodeID(id)] = read("drill \(id)").map { String(decoding: $0.rest, as: UTF8.self) }
+        }
+    }
+
+    func forget(drillHost id: NodeID) { write("drill \(id)", []) }
 
     // MARK: Hosts
 

@@ -190,6 +190,7 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         status.misplaced = planner.misplacedGroups(among: found.leading)
         status.electionTimeout = connections.timing.electionTimeout.lowerBound
         status.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable }.map(\.id)
+        status.knownHosts = [id] + connections.sortedPeers.map(\.id)
         status.addresses = connections.sortedPeers.map(\.address)
         status.liveLogBytes = log.liveBytes
         status.memoryBytes = context.budget.usedByteCount

@@ -18,7 +18,7 @@ protocol HostConnectionsOwner: AnyObject {
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool
     /// Hears of a host of another generation, and returns true if this one has joined that.
     ///
-    /// - Parameter mayJoin: whether the operator has named that host, or none.
+    /// - Parameter mayJoin: whether the operator has named that host, or none, and has allowed it if that is of a drill.
     func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool
     func serve(_ request: GroupRequest, _ group: String, answer: @escaping HostConnections.Answer)
 }
@@ -74,6 +74,8 @@ final class HostConnections: @unchecked Sendable {
     /// Nil once the host has stopped.
     weak var owner: (any HostConnectionsOwner)?
     var beat: HostBeat
+    /// See `Configuration.joinsDrill`.
+    var joinsDrill = false
     private(set) var beatCount = 0
     private(set) var peers: [NodeID: Peer] = [:]
     /// Whether a piece has arrived since the host last reset this.
@@ -115,6 +117,14 @@ final class HostConnections: @unchecked Sendable {
             listed[id] = address
             if id != me { peers[id] = Peer(id, at: address) }
         }
+    }
+
+    /// Replaces all given addresses, including this host's own. Call it before the start.
+    func replaceList(by hosts: [NodeID: String]) {
+        listed = [:]
+        peers = [:]
+        beat.address = hosts[me] ?? beat.address
+        list(hosts)
     }
 
     var sortedPeers: [Peer] { peers.values.sorted { $0.id < $1.id } }
@@ -246,7 +256,9 @@ final class HostConnections: @unchecked Sendable {
         accepted.removeAll { $0 === connection }
         if let peer = peers[connection.host], peer.connection === connection {
             // The host may have moved, or may not know its address behind a gateway. So both are tried in turns.
-            let addresses = [listed[peer.id], peer.beat?.address].compactMap { $0 }
+            // A drill keeps to its list, because a host that has joined it may announce an address of production.
+            let announced = beat.generation.isDrill ? nil : peer.beat?.address
+            let addresses = [listed[peer.id], announced].compactMap { $0 }
             let other = peer.failure == nil ? nil : addresses.first { $0 != peer.address }
             if let other { peer.address = other }
             if peer.failure != reason, other == nil, owner != nil {
@@ -470,8 +482,10 @@ final class HostConnections: @unchecked Sendable {
 
     /// A beat is the first message in each direction, so nothing else of another generation is ever heard.
     private func meet(_ generation: HostGeneration, on connection: HostConnection) {
-        // Anybody may call, such as a drill that lists the hosts of production.
-        let mayJoin = listed.keys.allSatisfy { $0 == me } || connection.isDialled && listed[connection.host] != nil
+        // Anybody may call, such as a restored copy that lists the hosts of production.
+        let isNamed = listed.keys.allSatisfy { $0 == me } || connection.isDialled && listed[connection.host] != nil
+        let isOfWantedKind = generation.isDrill ? joinsDrill : !beat.generation.isDrill
+        let mayJoin = isNamed && isOfWantedKind
         guard owner?.heard(of: generation, from: connection.host, mayJoin: mayJoin) != true else {
             for connection in sortedPeers.compactMap(\.connection) + accepted {
                 connection.close("host \(me) has joined restored hosts")

@@ -101,6 +101,10 @@ package struct GroupList: Hashable, MappedMessage {
     /// Whether its groups move by themselves.
     package var placesGroups = false
     package var isRetired = false
+    /// The hosts that it knows, itself among them. Empty before 0.6.0, and while it starts.
+    package var knownHosts: [NodeID] = []
+    /// The number of groups of a service of actors; 0 for other programs, and before 0.6.0.
+    package var fixedGroupCount: UInt64 = 0
     /// Both are nil before 0.5.0.
     package var safeguards: Safeguards?
     package var certificates: MemberStatus.Certificates?
@@ -123,6 +127,8 @@ package struct GroupList: Hashable, MappedMessage {
         field(&zone, &message.zone)
         field(&placesGroups, &message.places_groups)
         field(&isRetired, &message.is_retired)
+        field.list(&knownHosts, &message.known_hosts, &message.n_known_hosts)
+        field(&fixedGroupCount, &message.fixed_group_count)
         field.message(&safeguards, &message.safeguards)
         field.message(&certificates, &message.certificates)
     }

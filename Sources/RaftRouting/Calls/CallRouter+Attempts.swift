@@ -114,7 +114,7 @@ extension CallRouter {
             }
         } catch {
             let text =
-                error.code == .unavailable
+                error.code == .unavailable && clock.now >= deadline
                 ? "no node served the call within \(timeout): \(error.message)" : error.message
             guard mayHaveHappened else { throw RaftClientError(error.code, text, reason: error.reason) }
             throw RaftClientError(

@@ -160,6 +160,7 @@ public final class NodeService: Sendable {
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
             settings.environment.freesSpace = { reserve.admits($0) }
+            settings.environment.mayFreeSpace = { ReserveWatch.mayAdmit($0) }
             settings.environment.stateBudget = StateBudget(
                 capacity: UInt64(wanted.keyValue.quota ?? budget.quota), maximumBacklogBytes: budget.workBytes)
         }

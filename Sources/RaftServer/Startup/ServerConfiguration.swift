@@ -81,6 +81,8 @@ public struct ServerConfiguration: Sendable {
     public var raisesClusterVersion = true
     /// See `Configuration.compressesForDistantMembers`.
     public var compressesForDistantMembers = true
+    /// See `Configuration.joinsDrill`.
+    public var joinsDrill = false
     /// Whether this node votes but keeps no data (`WitnessMachine`). Its clients are sent to the leader.
     public var isWitness = false
     /// The maximum clock drift in parts per million, 0 to 500 000: see `Configuration.maximumClockDrift`.
@@ -167,6 +169,7 @@ extension ProcessSettings {
         (node.timingBounds, node.maximumClockDrift) = (own.timingBounds, own.maximumClockDrift)
         (node.zone, node.environment.isWitness) = (own.zone, own.isWitness)
         node.raisesClusterVersion = own.raisesClusterVersion
+        node.joinsDrill = own.joinsDrill
         node.compressesForDistantMembers = own.compressesForDistantMembers
         (node.promotesLearners, node.steadyInterval) = (own.promotesLearners, own.steadyInterval)
         (node.preferenceInterval, node.scrubInterval) = (own.preferenceInterval, own.scrubInterval)

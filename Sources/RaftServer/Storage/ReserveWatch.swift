@@ -50,6 +50,11 @@ final class ReserveWatch: Sendable {
         }
     }
 
+    /// Whether ``admits(_:)`` could ever accept a command.
+    static func mayAdmit(_ payload: ArraySlice<UInt8>) -> Bool {
+        (try? StoreCommand(KeyValueCommand(decoding: payload)))?.onlyRemoves ?? false
+    }
+
     /// Looks at the state of a node whose disk is full, once it has applied its whole log. Call it on the node's loop.
     func check() {
         guard let node = state.withLock({ $0.isLooking ? nil : $0.node }) else { return }

@@ -234,6 +234,8 @@ package struct NodeStart {
         _ stored: [(id: LogID, payload: [UInt8])], snapshot: SnapshotManifest? = nil
     ) throws(RaftError) -> (addresses: [NodeID: String], areOld: Bool) {
         guard let members else { return ([:], false) }
+        // A drill may have the list of production, and would call those members and record their addresses as its own.
+        if let generation = snapshot?.bootstrap, Succession.isDrill(generation) { return ([:], true) }
         switch try GivenMembers(members, stored, snapshot: snapshot) {
         case .fits(let addresses, let areOld): return (addresses, areOld)
         case .contradicts(let newest):

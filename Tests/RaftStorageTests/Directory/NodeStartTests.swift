@@ -37,6 +37,17 @@ struct MemberListChecksTests {
         #expect(old.addresses == [1: "a:1"] && old.areOld)
     }
 
+    @Test("A drill ignores the given list, which may be that of production", arguments: [false, true])
+    func drill(isDrill: Bool) throws {
+        let entry = LogID(term: 2, index: LogIndex(1 << 41))
+        let restored = SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 1), number: 1), last: entry,
+            configuration: try members("c:1", "d:1"), configurationID: entry, bootstrap: isDrill ? 0x7D11_1D11 : 7,
+            byteCount: 0, checksum: 0)
+        let found = try start(members("a:1", "b:1")).newAddresses([], snapshot: restored)
+        #expect(found.addresses.isEmpty == isDrill)
+    }
+
     @Test("A list with other members is refused with both lists and a remedy")
     func contradicting() throws {
         let first = try members("a:1", "b:1")

@@ -25,6 +25,16 @@ struct NodeHandleTests {
             configuration: configuration)
     }
 
+    @Test("An empty node admits a drill only if it is told to", arguments: [false, true])
+    func drill(joinsDrill: Bool) {
+        var settings = Configuration(id: 1, cluster: "test")
+        settings.joinsDrill = joinsDrill
+        let empty = NodeHandle(
+            settings: settings, mailbox: MessageQueue(loop: ManualLoop(), maximumCount: 1), peers: MemoryPeerMemory())
+        #expect((empty.admit(hello(2, bootstrap: 0x7D11_1D11)) == .accepted) == joinsDrill)
+        #expect(empty.admit(hello(2)) == .accepted)
+    }
+
     @Test("Its hello message identifies the node")
     func says() {
         var expected = Hello(

@@ -142,9 +142,7 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], trap))
         } else if let shortage = state.room.ofDisk, !state.admitsWhenFull(proposal) {
             state.settings.reached(.proposalRefusedWhenFull)
-            let error = RaftError(
-                .outOfSpace,
-                "node \(state.me) leads but accepts no commands until its disk has room again: \(shortage.message)")
+            let error = refusal(of: proposal, for: shortage, state)
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             proposals.byteCount + gatheredBytes + bytes > limit,

@@ -304,6 +304,20 @@ struct LeaderRulesTransferTests {
         #expect(desk.step([.command("x")]).acts.contains { $0.kind == "write(append)" })
     }
 
+    @Test("A full leader tells clients to give up only if all voters are full, and never for a removal")
+    func finalRefusal() throws {
+        let desk = try Self.leader { $0.environment.mayFreeSpace = { $0.first == 0 } }
+        func isFinal(_ command: UInt8 = 1) -> Bool {
+            let proposal = Proposal(payload: [command], call: PendingCall())
+            return desk.rules.refusal(of: proposal, for: RaftError(.outOfSpace, "full"), desk.state).areAllDisksFull
+        }
+        desk.step([Self.beats(2, isFull: true), Self.beats(3, isFull: false), Self.shortage])
+        #expect(!isFinal())
+        desk.step([Self.beats(3, isFull: true)])
+        #expect(isFinal())
+        #expect(!isFinal(0))
+    }
+
     @Test("Leadership is not transferred to a member with a full disk, by preference or on request")
     func toFull() throws {
         let desk = try Self.leader([1: .never, 2: .preferred])
