@@ -784,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[19] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[21] =
 {
   {
     "address",
@@ -991,6 +991,30 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[19
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "reached",
+    30,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Beat, n_reached),
+    offsetof(Raft__Host__V1__Beat, reached),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "round_trip_microseconds",
+    31,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Host__V1__Beat, n_round_trip_microseconds),
+    offsetof(Raft__Host__V1__Beat, round_trip_microseconds),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -1021,7 +1045,7 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   16,   /* field[16] = cluster_version */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  17,   /* field[17] = generation */
+  19,   /* field[19] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
@@ -1031,17 +1055,20 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   8,   /* field[8] = opened_at */
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
+  17,   /* field[17] = reached */
+  18,   /* field[18] = round_trip_microseconds */
   7,   /* field[7] = run */
-  18,   /* field[18] = superseded */
+  20,   /* field[20] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
-static const ProtobufCIntRange raft__host__v1__beat__number_ranges[3 + 1] =
+static const ProtobufCIntRange raft__host__v1__beat__number_ranges[4 + 1] =
 {
   { 1, 0 },
   { 15, 12 },
-  { 155, 17 },
-  { 0, 19 }
+  { 30, 17 },
+  { 155, 19 },
+  { 0, 21 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1051,10 +1078,10 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  19,
+  21,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
-  3,  raft__host__v1__beat__number_ranges,
+  4,  raft__host__v1__beat__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__beat__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -195,10 +195,18 @@ struct  Raft__Host__V1__Beat
    * How many names of deleted groups it knows.
    */
   uint64_t deleted_count;
+  /*
+   * The hosts that it can call, and the shortest recent round trip to each; 0 until that is measured. Missing in wire
+   * version 1.
+   */
+  size_t n_reached;
+  uint64_t *reached;
+  size_t n_round_trip_microseconds;
+  uint64_t *round_trip_microseconds;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL }
 
 
 struct  Raft__Host__V1__Close

@@ -95,8 +95,10 @@ package final class HostWires: @unchecked Sendable {
 
     let scheduler: Scheduler
     private var random: RandomSource
-    private let maximumDelay: UInt64
+    var maximumDelay: UInt64
     var minimumDelay: Int64 = 20_000
+    /// The nanoseconds that a message between two hosts takes besides the random delay.
+    package var distances: [Set<NodeID>: Int64] = [:]
     fileprivate var stations: [NodeID: Station] = [:]
     /// The pairs of hosts that cannot reach each other, and the hosts without power.
     package var cuts: Set<Set<NodeID>> = []
@@ -155,7 +157,8 @@ package final class HostWires: @unchecked Sendable {
     }
 
     fileprivate func carry(from end: End, isBulk: Bool, after time: Int64? = nil) {
-        scheduler.schedule(after: time ?? delay() * (isBulk ? 2 : 1)) { [self] in
+        let distance = distances.isEmpty ? 0 : distances[[end.station.lifetime.node, end.peer]] ?? 0
+        scheduler.schedule(after: time ?? distance + delay() * (isBulk ? 2 : 1)) { [self] in
             guard let other = end.other else { return }
             guard canReach(end.station.lifetime.node, other.station.lifetime.node) else {
                 if other.listener != nil { carry(from: end, isBulk: isBulk, after: 300_000_000) }

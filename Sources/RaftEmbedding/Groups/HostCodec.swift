@@ -82,6 +82,11 @@ enum HostCodec {
         (body.leader_count, body.group_count) = (UInt32(clamping: beat.leaderCount), UInt32(clamping: beat.groupCount))
         (body.is_draining, body.is_stalled) = (beat.isDraining ? 1 : 0, beat.isStalled ? 1 : 0)
         (body.unreachable, body.n_unreachable) = list(beat.unreachable.map(\.rawValue), in: arena)
+        let reached = beat.roundTrips.sorted { $0.key < $1.key }
+        body.reached = arena.list(reached.map(\.key.rawValue))
+        body.n_reached = reached.count
+        body.round_trip_microseconds = arena.list(reached.map { UInt64(($0.value / .microseconds(1)).rounded()) })
+        body.n_round_trip_microseconds = reached.count
         if let disk = beat.disk {
             (body.disk, body.run, body.opened_at, body.position) = (disk.id, disk.run, disk.openedAt, disk.position)
         }
@@ -241,6 +246,10 @@ enum HostCodec {
                 beat.groupCount = Int(field.group_count)
                 (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }
+                let times = numbers(field.round_trip_microseconds, field.n_round_trip_microseconds)
+                for (host, time) in zip(numbers(field.reached, field.n_reached), times) {
+                    beat.roundTrips[NodeID(host)] = .microseconds(UInt32(clamping: time))
+                }
                 beat.generation = HostGeneration(
                     id: field.generation, attempt: max(field.attempt, 1),
                     superseded: numbers(field.superseded, field.n_superseded))

@@ -9,8 +9,14 @@ struct BeatTimes {
     private var awaited: (number: Int, since: Instant)?
     /// The newest is last.
     private var samples: [Duration] = []
+    private(set) var shortest = ShortestRoundTrip()
 
-    mutating func connected() { (counts, awaited) = ((0, 0), nil) }
+    mutating func connected() {
+        counts = (0, 0)
+        awaited = nil
+        // The other host may have moved.
+        shortest = ShortestRoundTrip()
+    }
 
     /// - Parameter isSilent: whether the other host has failed, so that the answer would measure an outage.
     mutating func sent(isSilent: Bool, now: Instant) {
@@ -24,6 +30,7 @@ struct BeatTimes {
         awaited = nil
         if samples.count == Self.maximumCount { samples.removeFirst() }
         samples.append(now - since)
+        shortest.note(now - since)
     }
 
     /// The time that nine of ten beats need at most; the shortest while too few are measured.

@@ -4,6 +4,12 @@ extension HostConnections {
     /// The last beat of a host, which may be this one.
     func beat(of host: NodeID) -> HostBeat? { host == me ? beat : peers[host]?.beat }
 
+    var links: HostLinks {
+        var beats = peers.filter { $0.value.isReachable || isCalled(by: $0.key) }.compactMapValues(\.beat)
+        beats[me] = beat
+        return HostLinks(beats)
+    }
+
     func address(of host: NodeID) -> String? {
         host == me ? beat.address : peers[host]?.address
     }

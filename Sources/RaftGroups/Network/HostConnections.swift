@@ -156,6 +156,7 @@ final class HostConnections: @unchecked Sendable {
         beatCount += 1
         let now = loop.now
         beat.unreachable = sortedPeers.filter { !$0.isReachable }.map(\.id)
+        beat.roundTrips = peers.filter(\.value.isReachable).mapValues { $0.times.shortest.value ?? .zero }
         beginTransfers()
         pace(hasElections: hasElections, now: now)
         for peer in sortedPeers {

@@ -41,6 +41,8 @@ package struct HostBeat: Hashable, Sendable {
     package var hasStalledGroup = false
     /// The hosts that it cannot call.
     package var unreachable: [NodeID] = []
+    /// The shortest recent round trip to each host that it can call; zero until that is measured. Empty before 0.6.0.
+    package var roundTrips: [NodeID: Duration] = [:]
     /// Nil from 0.3.0.
     package var disk: DiskState?
     /// The ``DiskState/run`` of the receiver, if that has begun on an old copy of its directory; otherwise 0.

@@ -1,0 +1,58 @@
+internal import Raft
+
+/// Who reaches whom, and how fast, as one host knows it from the beats.
+struct HostLinks {
+    /// The broken links between running hosts. A host that is down has none.
+    let broken: Set<BrokenLink>
+    private let beats: [NodeID: HostBeat]
+    private let running: Set<NodeID>
+
+    /// - Parameter beats: those of this host, and of the hosts that it hears.
+    init(_ beats: [NodeID: HostBeat]) {
+        let running = Set(beats.keys).union(beats.values.flatMap(\.roundTrips.keys))
+        self.beats = beats
+        self.running = running
+        broken = Set(
+            beats.flatMap { id, beat in
+                beat.unreachable.filter(running.contains).map { BrokenLink(from: id, to: $0) }
+            })
+    }
+
+    /// Whether this host hears that one, or hears one that reaches it.
+    func isRunning(_ host: NodeID) -> Bool { running.contains(host) }
+
+    /// False also for a caller before 0.6.0, which does not say so.
+    func reaches(from caller: NodeID, to host: NodeID) -> Bool { beats[caller]?.roundTrips[host] != nil }
+
+    /// Whether all of these hosts that are heard report round trips, as they do from 0.6.0 on.
+    func areReported(by hosts: [NodeID]) -> Bool { !hosts.contains { beats[$0]?.roundTrips.isEmpty == true } }
+
+    /// Whether a connection between two of these hosts is too new to have a round trip.
+    func isMeasuring(among hosts: [NodeID]) -> Bool {
+        hosts.contains { one in hosts.contains { reaches(from: one, to: $0) && roundTrip(one, $0) == nil } }
+    }
+
+    var longestRoundTrip: Duration { beats.values.flatMap(\.roundTrips.values).max() ?? .zero }
+
+    /// How long a commit would wait for the network with this leader; nil if too few round trips are known.
+    func roundTripToQuorum(from leader: NodeID, of voters: [NodeID]) -> Duration? {
+        let times = voters.compactMap { $0 == leader ? Duration.zero : roundTrip(leader, $0) }
+        return times.sorted().dropFirst(voters.count / 2).first
+    }
+
+    /// The lower of what the two ends report, so that all hosts use the same value.
+    func roundTrip(_ one: NodeID, _ other: NodeID) -> Duration? {
+        [beats[one]?.roundTrips[other], beats[other]?.roundTrips[one]].compactMap { $0 }.filter { $0 > .zero }.min()
+    }
+}
+
+extension Set<BrokenLink> {
+    /// The hosts at the other ends of a host's links, in either direction.
+    func peers(of host: NodeID) -> Set<NodeID> {
+        Set<NodeID>(filter { $0.from == host }.map(\.to) + filter { $0.to == host }.map(\.from))
+    }
+
+    func separates(_ host: NodeID, fromAnyOf others: [NodeID]) -> Bool {
+        others.contains { contains(BrokenLink(from: host, to: $0)) || contains(BrokenLink(from: $0, to: host)) }
+    }
+}
