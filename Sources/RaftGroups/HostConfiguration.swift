@@ -6,7 +6,8 @@ public struct HostConfiguration: Sendable {
     public var zone: String?
     /// The zones whose hosts should lead; empty for all. Give every host the same.
     public var leaderZones: Set<String> = []
-    /// Whether leadership moves until the hosts lead about as many groups each. A host can be drained in any case.
+    /// Whether leadership moves to the hosts that reach all voters and are near a quorum, until these lead about as many
+    /// groups each. A host can be drained in any case.
     public var balancesLeaders = true
     /// Whether a group without calls ends its heartbeats, and a busy one sends fewer.
     public var restsIdleGroups = true
@@ -93,6 +94,10 @@ public struct HostStatus: Hashable, Sendable {
     package var addresses: [String] = []
     /// The ids of those hosts, and of this one.
     package var knownHosts: [NodeID] = []
+    /// The other hosts that answer.
+    package var reachedHosts: [NodeID] = []
+    /// The hosts that run, but whose link with this one is broken in either direction.
+    package var cutOffHosts: Set<NodeID> = []
     /// Why the host as a whole makes no progress.
     package var problem: String?
     /// The groups whose state machine does not get on with committed entries.

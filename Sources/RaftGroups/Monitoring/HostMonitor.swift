@@ -47,6 +47,8 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
     /// For how many beats the log has had something to write, and has made no progress.
     private var logWaitCount = 0
     private var sessionsSweptAt = Instant.zero
+    private var links = LinkHistory()
+    private var hasBeenReady = false
 
     init(
         _ context: HostContext, published: Locked<HostStatus>, replicas: ReplicaManager<Machine>,
@@ -130,6 +132,9 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
     /// Returns the replicas that lead.
     @discardableResult
     private func scan() -> [Replica<Machine>] {
+        // Time is counted in beats, so that a pause of this process makes no link seem broken for long.
+        let time = template.heartbeatInterval * connections.beatCount
+        links.note(connections.links, now: time, patience: context.longestTimeout * 2)
         let found = examineReplicas()
         publish(found)
         for replica in found.joined.sortedByName() { replicas.send(.noteGeneration(replica)) }
@@ -138,10 +143,10 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
             reconciler.reconcile(name)
         }
         balancer.avoidUnfitHosts(found.leading)
-        balancer.handOver(stalled: found.status.stalledGroups)
+        balancer.handOver(stalled: found.status.stalledGroups, links: links)
         // The others count every scan, and their beats must bring the result of the last transfers.
         let isBalancingDue = connections.beatCount % (Self.beatsPerScan * 3) == 0
-        balancer.balance(found.leading, isDue: isBalancingDue && !elections.isOverloaded)
+        balancer.balance(found.leading, links: links, isDue: isBalancingDue && !elections.isOverloaded)
         sweepSessions()
         return found.leading
     }
@@ -191,19 +196,37 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         status.electionTimeout = connections.timing.electionTimeout.lowerBound
         status.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable }.map(\.id)
         status.knownHosts = [id] + connections.sortedPeers.map(\.id)
+        status.reachedHosts = connections.sortedPeers.filter(\.isReachable).map(\.id)
+        status.cutOffHosts = links.current.broken.peers(of: id)
         status.addresses = connections.sortedPeers.map(\.address)
         status.liveLogBytes = log.liveBytes
         status.memoryBytes = context.budget.usedByteCount
         status.problem = problem
         let readiness = inventory.take(found.lacking, mayRead: !elections.isOverloaded)
         status.missingCount = readiness.missingCount
-        status.lack = readiness.lack
+        status.lack = readiness.lack ?? lackOfLinks
+        if status.lack == nil { hasBeenReady = true }
         status.lackingGroups = Set(found.lacking.lazy.map { $0.name })
         published.withLock { [status] in $0 = status }
 
         connections.beat.leaderCount = status.leaderCount
         connections.beat.isDraining =
             phase.isDrained || phase.isStopping || connections.beat.isStalled || status.isRetired
+    }
+
+    /// Names a broken link of this host that keeps another one from stopping.
+    private var lackOfLinks: String? {
+        // After a start no link gets time to prove broken, because a script goes on the instant that this host is ready.
+        let broken = hasBeenReady ? links.lasting : links.current.broken
+        guard !broken.peers(of: id).isEmpty else { return nil }
+        for replica in replicas.all.sortedByName() {
+            guard let status = replica.node?.status, let configuration = status.configuration else { continue }
+            let group = StopRules.Group(configuration, leader: status.leader?.id)
+            if let reason = InventoryRules.lackOfLinks(on: id, in: group, broken, isRunning: links.current.isRunning) {
+                return "in group \(replica.name), \(reason)"
+            }
+        }
+        return nil
     }
 
     /// Wakes the resting leaders that have work. They have no timer for sessions that expire, nor for snapshots by age.

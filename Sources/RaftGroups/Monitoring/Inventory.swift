@@ -171,7 +171,7 @@ actor Inventory<Machine: StateMachine>: HostActor {
             let isPlaced = settings.movesActorGroups && !phase.isDrained && !connections.beat.isRetired
             let claim = InventoryRules.claim(
                 on: id, reports, isRequired: settings.layout?.index(of: name) != nil,
-                wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0)
+                wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0, isRunning: connections.links.isRunning)
             absent[name] = claim.map { Item(name: name, reason: .other($0)) }
         }
     }

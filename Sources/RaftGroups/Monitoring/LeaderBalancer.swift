@@ -34,13 +34,14 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
     }
 
     /// Finds other leaders for the groups whose state machine applies nothing here.
-    func handOver(stalled names: Set<String>) {
+    func handOver(stalled names: Set<String>, links: LinkHistory) {
         connections.beat.hasStalledGroup = !names.isEmpty
         guard !names.isEmpty else { return }
         var leaving = connections.beat
         leaving.isDraining = true
         let others = possibleLeaders { !context.conditions.avoided.contains($0.id) }
-        var rules = BalanceRules(own: .init(id, leaving, leaderZones: []), others: others, balances: false)
+        var rules = BalanceRules(
+            own: .init(id, leaving, leaderZones: []), others: others, links: links, balances: false)
         for node in names.sorted().compactMap({ replicas[$0]?.node }) {
             guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0) : nil }) else {
                 continue
@@ -50,11 +51,11 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
     }
 
     /// - Parameter isDue: whether to even out the leaders now. A host that is draining does not wait for that.
-    func balance(_ leading: [Replica<Machine>], isDue: Bool) {
+    func balance(_ leading: [Replica<Machine>], links: LinkHistory, isDue: Bool) {
         let isUrgent = connections.beat.isDraining
         let others = possibleLeaders { connections.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
         var rules = BalanceRules(
-            own: .init(id, connections.beat, leaderZones: settings.leaderZones), others: others,
+            own: .init(id, connections.beat, leaderZones: settings.leaderZones), others: others, links: links,
             balances: settings.balancesLeaders)
         guard rules.mayGive, !connections.throttle.hasBacklog, isUrgent || isDue else { return }
         let nodes = leading.sortedByName().compactMap(\.node)

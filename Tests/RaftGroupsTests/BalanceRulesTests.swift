@@ -1,0 +1,65 @@
+import Raft
+import Testing
+
+@testable import RaftGroups
+
+@Suite("Where leaders go")
+struct BalanceRulesTests {
+    /// Hosts 1 and 2 are 10 ms apart.
+    private func beats(thirdAt milliseconds: Int, leaderCounts: [Int] = [4, 4, 4]) -> [NodeID: HostBeat] {
+        let near = Duration.milliseconds(10)
+        let far = Duration.milliseconds(milliseconds)
+        let times: [[NodeID: Duration]] = [[2: near, 3: far], [1: near, 3: far], [1: far, 2: far]]
+        var beats: [NodeID: HostBeat] = [:]
+        for at in times.indices {
+            var beat = HostBeat(address: "", zone: nil)
+            beat.roundTrips = times[at]
+            beat.leaderCount = leaderCounts[at]
+            beats[NodeID(UInt64(at + 1))] = beat
+        }
+        return beats
+    }
+
+    private func successor(of id: NodeID, _ beats: [NodeID: HostBeat], unwell: [NodeID] = []) -> NodeID? {
+        var links = LinkHistory()
+        links.note(HostLinks(beats), now: .zero, patience: .zero)
+        var hosts = beats.sorted { $0.key < $1.key }.map { BalanceRules.Host($0.key, $0.value, leaderZones: []) }
+        let own = hosts.remove(at: Int(id.rawValue) - 1)
+        var rules = BalanceRules(own: own, others: hosts, links: links, balances: true)
+        return rules.successor(among: hosts.map(\.id), unwell: unwell, voters: [1, 2, 3])
+    }
+
+    @Test("A host between near and far neither gets a group nor gives one up")
+    func margins() {
+        #expect(successor(of: 1, beats(thirdAt: 16, leaderCounts: [6, 6, 0])) == 3)
+        #expect(successor(of: 1, beats(thirdAt: 17, leaderCounts: [6, 6, 0])) == nil)
+        #expect(successor(of: 3, beats(thirdAt: 23)) == nil)
+        #expect(successor(of: 3, beats(thirdAt: 24)) == 1)
+    }
+
+    @Test("A near host that would pass the leadership on again does not get it")
+    func unwell() {
+        #expect(successor(of: 3, beats(thirdAt: 60), unwell: [1]) == 2)
+        #expect(successor(of: 3, beats(thirdAt: 60), unwell: [1, 2]) == nil)
+    }
+
+    @Test("Beside a host of 0.5.0, neither a distance nor a broken link makes a host give up its share")
+    func earlierRelease() {
+        var beats = beats(thirdAt: 60)
+        beats[1]?.roundTrips = [:]
+        #expect(successor(of: 3, beats) == nil)
+        beats[3]?.unreachable = [2]
+        #expect(successor(of: 3, beats) == nil)
+    }
+
+    @Test("A longer round trip counts once it has lasted for a whole period")
+    func longerRoute() {
+        var shortest = ShortestRoundTrip()
+        shortest.note(.milliseconds(1))
+        #expect(shortest.value == nil)
+        for _ in 1..<3000 { shortest.note(.milliseconds(50)) }
+        #expect(shortest.value == .milliseconds(1))
+        shortest.note(.milliseconds(50))
+        #expect(shortest.value == .milliseconds(50))
+    }
+}
