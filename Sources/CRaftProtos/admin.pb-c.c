@@ -5802,7 +5802,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_response__
   (ProtobufCMessageInit) raft__admin__v1__request_backup_turn_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[7] =
 {
   {
     "group",
@@ -5841,6 +5841,42 @@ static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_d
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "unreached_address",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, unreached_address),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "caller",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, caller),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "relay_count",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, relay_count),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -5854,16 +5890,19 @@ static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_d
   },
 };
 static const unsigned raft__admin__v1__in_group_request__field_indices_by_name[] = {
-  3,   /* field[3] = generation */
+  4,   /* field[4] = caller */
+  6,   /* field[6] = generation */
   0,   /* field[0] = group */
   1,   /* field[1] = method */
+  5,   /* field[5] = relay_count */
   2,   /* field[2] = request */
+  3,   /* field[3] = unreached_address */
 };
 static const ProtobufCIntRange raft__admin__v1__in_group_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 155, 3 },
-  { 0, 4 }
+  { 155, 6 },
+  { 0, 7 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
 {
@@ -5873,7 +5912,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
   "Raft__Admin__V1__InGroupRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__InGroupRequest),
-  4,
+  7,
   raft__admin__v1__in_group_request__field_descriptors,
   raft__admin__v1__in_group_request__field_indices_by_name,
   2,  raft__admin__v1__in_group_request__number_ranges,

@@ -49,6 +49,8 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     package var generation: HostGeneration { context.generation }
     package var clusterGeneration: ClusterGeneration { generation.of(context.disk) }
     package var status: HostStatus { published.status.withLock { $0 } }
+    /// A part of ``status`` that is cheap enough to read for each call.
+    package var cutOffHosts: Set<NodeID> { published.status.withLock { $0.cutOffHosts } }
     package var allGroups: [String: Group] { published.groups.withLock { $0 } }
     /// Why replicas have no node.
     package var failures: [String: RaftError] { published.failures.withLock { $0 } }
@@ -164,9 +166,9 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
 
     // MARK: Finding groups and hosts
 
-    /// Asks all hosts, which wakes no group. `done` gets the error that sends a caller to another replica, at best the leader.
-    package func redirect(from name: String, _ done: @escaping @Sendable (RaftError) -> Void) {
-        if let fault = FoundingRules.fault(ofName: name) { return done(fault) }
+    /// Asks all hosts, which wakes no group.
+    package func redirect(from name: String, _ done: @escaping @Sendable (Redirection) -> Void) {
+        if let fault = FoundingRules.fault(ofName: name) { return done(Redirection(error: fault)) }
         supervisor.post(.redirect(name, done: done))
     }
 

@@ -1061,13 +1061,22 @@ struct  Raft__Admin__V1__InGroupRequest
   uint32_t method;
   ProtobufCBinaryData request;
   /*
+   * The address of a leader that the client was sent to, and cannot reach. A host that would name it again relays the call.
+   */
+  char *unreached_address;
+  /*
+   * Only in Host/Relay: the identity of the first caller, and how many hosts have relayed the call, with the sender.
+   */
+  char *caller;
+  uint32_t relay_count;
+  /*
    * Only between hosts: that of the caller, as in its beat.
    */
   uint64_t generation;
 };
 #define RAFT__ADMIN__V1__IN_GROUP_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__in_group_request__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, {0,NULL}, 0 }
+    , (char *)protobuf_c_empty_string, 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsRequest

@@ -15,8 +15,7 @@ extension GroupHost {
         let unreachable = status.unreachableHosts
         guard !unreachable.isEmpty else { return nil }
         guard let replica = group(name)?.node else {
-            let known = allGroups.values.flatMap { $0.node.withStatus { $0.configuration?.voters ?? [] } }
-            return Detour(from: id, unreachable: unreachable, knownHosts: known)
+            return Detour(from: id, unreachable: unreachable, knownHosts: status.reachedHosts)
         }
         return replica.withStatus {
             Detour(from: id, unreachable: unreachable, voters: $0.configuration?.voters ?? [], leader: $0.leader?.id)

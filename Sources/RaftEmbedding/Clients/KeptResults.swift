@@ -38,6 +38,8 @@ final class KeptResults: Sendable {
         return number
     }
 
+    func contains(_ number: UInt64) -> Bool { rests.withLock { $0[number] != nil } }
+
     /// Serves ``ClientMethods/readRest``.
     func serve(_ call: ServerCall) throws(RPCStatus) {
         let number = try ReadRestRequest(decoding: call.request).rest

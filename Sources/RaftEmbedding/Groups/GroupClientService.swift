@@ -1,16 +1,20 @@
-/// Passes commands and queries to the replicas of a host, and tells callers where the other groups are.
+/// Passes commands and queries to the replicas of a host, and tells callers where the other groups are. Across a
+/// broken link, it relays their calls by ``RelayRules``.
 package final class GroupClientService<Node: ServingNode>: Sendable {
     private let host: GroupHost<Node.Replicated>
     private let replicas: LocalReplicas<Node>
     private let forClients, forHosts: MachineService<Node.Served>
-    /// The calls that wait while the hosts are asked for a group.
-    private let searches = Locked<[String: [ServerCall]]>([:])
+    private let searches: GroupSearches<Node.Replicated>
+    private let calls: any HostCalls
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        audit: AuditLog, timers: any Loop
+        calls: any HostCalls, audit: AuditLog, timers: any Loop
     ) {
-        (self.host, self.replicas) = (host, replicas)
+        self.host = host
+        self.replicas = replicas
+        self.calls = calls
+        searches = GroupSearches(host)
         forClients = MachineService(rules, audit: audit, timers: timers)
         forHosts = MachineService(rules, audit: audit, timers: timers, isForHosts: true)
     }
@@ -39,44 +43,106 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         call.answering { () throws(RPCStatus) in try serve(call, forHost: true) }
     }
 
-    func serve(_ call: ServerCall, forHost: Bool) throws(RPCStatus) {
-        let request = try InGroupRequest(decoding: call.request)
-        if forHost, case let own = host.generation, request.generation != own.id {
-            throw RPCStatus(RaftError(.unavailable, own.refusal(of: request.generation, on: call.principal.node ?? 0)))
+    /// Serves ``HostMethods/relay``. It believes the caller that the other host names, and applies that caller's rights.
+    @Sendable package func serveRelayed(_ call: ServerCall) {
+        call.answering { () throws(RPCStatus) in
+            let request = try InGroupRequest(decoding: call.request)
+            try checkGeneration(of: request, from: call.principal)
+            guard let caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster,
+                request.relayCount > 0
+            else { throw RPCStatus(refusing: "a relayed call needs a caller of this cluster, and a count of relays") }
+            route(try admit(request, of: caller, in: call, forHost: caller.role == .peer))
         }
-        if let reason = forClients.rules.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
-        // The caller may know only this host, so a replica that cannot serve must name another one, too.
-        guard let (node, loop) = replicas.serving(request.group), node.raft.gate.refusal == nil,
-            node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
-        else { return redirect(call, from: request.group) }
-        if forHost, request.method == HostMethods.deliver.id, let receiver = node.batchReceiver {
-            return DeliverRequest.serve(call, request.request, to: receiver, on: loop)
-        }
-        guard let method = ClientMethods.ofGroups.first(where: { $0.id == request.method }) else {
-            throw RPCStatus(.unimplemented, "a group has no method \(request.method) for \(call.principal)")
-        }
-        guard forHost || method.admits(call.principal) else {
-            forClients.audit.recordRefusal(of: call.principal, method.refusal(of: call.principal))
-            throw RPCStatus(.permissionDenied, method.refusal(of: call.principal))
-        }
-        let inner = ServerCall(method, principal: call.principal, request: request.request, forwardedBy: call)
-        (forHost ? forHosts : forClients).serve(inner, on: node, group: request.group, loop: loop)
     }
 
-    private func redirect(_ call: ServerCall, from name: String) {
-        // Before the caller gives up, so that it knows that nothing has happened.
-        host.loop.after(
-            min(call.timeout ?? ServerCall.longestWait, ServerCall.longestWait) * 0.9,
-            Block { [weak call, id = host.id] in
-                call?.fail(RPCStatus(RaftError(.unavailable, "host \(id) still asks the others where the group is")))
-            })
-        let isFirst = searches.withLock { searches in
-            searches[name, default: []].append(call)
-            return searches[name]?.count == 1
+    func serve(_ call: ServerCall, forHost: Bool) throws(RPCStatus) {
+        var request = try InGroupRequest(decoding: call.request)
+        // Only a host that relays may set this.
+        request.relayCount = 0
+        if forHost { try checkGeneration(of: request, from: call.principal) }
+        route(try admit(request, of: call.principal, in: call, forHost: forHost))
+    }
+
+    private func checkGeneration(of request: InGroupRequest, from sender: Principal) throws(RPCStatus) {
+        let own = host.generation
+        guard request.generation != own.id else { return }
+        throw RPCStatus(RaftError(.unavailable, own.refusal(of: request.generation, on: sender.node ?? 0)))
+    }
+
+    private func admit(_ request: InGroupRequest, of caller: Principal, in call: ServerCall, forHost: Bool)
+        throws(RPCStatus) -> GroupCall
+    {
+        if let reason = forClients.rules.refusalOfGroup?(request.group) { throw RPCStatus(refusing: reason) }
+        let isDelivery = forHost && request.method == HostMethods.deliver.id
+        let method = isDelivery ? HostMethods.deliver : ClientMethods.ofGroups.first { $0.id == request.method }
+        guard let method else {
+            throw RPCStatus(.unimplemented, "a group has no method \(request.method) for \(caller)")
         }
-        guard isFirst else { return }
-        host.redirect(from: name) { [searches] error in
-            for call in searches.withLock({ $0.removeValue(forKey: name) }) ?? [] { call.fail(RPCStatus(error)) }
+        guard forHost || method.admits(caller) else {
+            forClients.audit.recordRefusal(of: caller, method.refusal(of: caller))
+            throw RPCStatus(.permissionDenied, method.refusal(of: caller))
+        }
+        let inner = ServerCall(method, principal: caller, request: request.request, forwardedBy: call)
+        return GroupCall(call: inner, request: request, isForHost: forHost)
+    }
+
+    // MARK: Where a call is served
+
+    private func route(_ admitted: GroupCall) {
+        // The caller may know only this host, so a replica that cannot serve must name another one, too.
+        guard let (node, loop) = replicas.serving(admitted.request.group), node.raft.gate.refusal == nil,
+            node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
+        else { return redirect(admitted) }
+        let step = rules(for: admitted).step(leader: node.raft.withStatus { $0.leader?.id }, cutOff: host.cutOffHosts)
+        guard step != .serve, !admitted.isLocal(kept: service(for: admitted).kept) else {
+            return serve(admitted, on: node, loop: loop)
+        }
+        let serveHere = { @Sendable [self] in serve(admitted, on: node, loop: loop) }
+        if case .relay(let leader) = step { return relay(admitted, to: leader, otherwise: serveHere) }
+        searches.find(admitted.request.group, for: admitted.call) { [self] found in
+            relay(admitted, to: found.leader ?? found.detour, otherwise: serveHere)
         }
     }
+
+    private func serve(_ admitted: GroupCall, on node: Node, loop: any Loop) {
+        let call = admitted.call
+        guard admitted.isDelivery else {
+            return service(for: admitted).serve(call, on: node, group: admitted.request.group, loop: loop)
+        }
+        guard let receiver = node.batchReceiver else {
+            return call.fail(RPCStatus(.unimplemented, "a group has no method \(call.method.id) for \(call.principal)"))
+        }
+        DeliverRequest.serve(call, call.request, to: receiver, on: loop)
+    }
+
+    private func redirect(_ admitted: GroupCall) {
+        searches.find(admitted.request.group, for: admitted.call) { [self] found in
+            let isAsked = admitted.asksForRelay(to: found.error.leader)
+            relay(admitted, to: rules(for: admitted).target(after: found, isAsked: isAsked)) {
+                admitted.call.fail(RPCStatus(found.error))
+            }
+        }
+    }
+
+    /// - Parameter otherwise: called without a target, or if the call has certainly not arrived there.
+    private func relay(_ admitted: GroupCall, to target: NodeID?, otherwise: @escaping @Sendable () -> Void) {
+        guard let target else { return otherwise() }
+        let call = admitted.call
+        let rules = rules(for: admitted)
+        let request = admitted.relayed(generation: host.generation.id)
+        calls.call(target, HostMethods.relay, request, within: call.timeout ?? ServerCall.longestWait) { answer in
+            switch answer {
+            case .success(let bytes): call.respond(bytes)
+            case .failure(let status):
+                guard let failure = rules.failure(status, at: target) else { return otherwise() }
+                call.fail(failure)
+            }
+        }
+    }
+
+    private func rules(for call: GroupCall) -> RelayRules {
+        RelayRules(host: host.id, relayCount: call.request.relayCount)
+    }
+
+    private func service(for call: GroupCall) -> MachineService<Node.Served> { call.isForHost ? forHosts : forClients }
 }

@@ -109,7 +109,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
         var hooks = HostHooks<Machine>(owner: replicas)
         hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         self.hooks = hooks
-        clients = GroupClientService(host, replicas, rules, audit: shared.audit, timers: loop)
+        clients = GroupClientService(
+            host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop)
     }
 
     /// Closes everything if the program does not fit the data.
@@ -166,6 +167,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         shared.server.announce { [weak host] in host?.clusterGeneration }
         shared.serve(clients: clients.table)
         wire.serve(HostMethods.inGroup, clients.serveHost)
+        wire.serve(HostMethods.relay, clients.serveRelayed)
         let backupService = HostBackupService(host, TLSHostCalls(host: host, wire: wire)) { [replicas] in
             replicas[$0]?.batchReceiver
         }

@@ -14,7 +14,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         case abandon
         case call(HostOperation, HostCall)
         case prepare(String, host: NodeID, address: String, HostCall)
-        case redirect(String, done: @Sendable (RaftError) -> Void)
+        case redirect(String, done: @Sendable (Redirection) -> Void)
         /// These replicas hold so many bytes of a log that has grown beyond its limit.
         case logCrowded([(replica: Incarnation, byteCount: Int)])
         case replica(ReplicaEvent<Machine>)

@@ -21,13 +21,14 @@ struct GroupOperations<Machine: StateMachine>: HostPart {
     }
 
     /// Finds the error that sends a caller to another replica.
-    func redirect(from name: String, _ done: @escaping @Sendable (RaftError) -> Void) {
+    func redirect(from name: String, _ done: @escaping @Sendable (Redirection) -> Void) {
         connections.askAll(.inquire, name) { reports, failures in
             let reason = replicas.stopReason(of: name)?.message ?? replicas[name]?.node?.gate.reason
+            let silent = failures.keys.sorted()
             let error = RedirectRules.error(
-                for: name, on: id, because: reason ?? "it has no replica", reports, silent: failures.keys.sorted(),
+                for: name, on: id, because: reason ?? "it has no replica", reports, silent: silent,
                 address: connections.address(of:))
-            done(error)
+            done(RedirectRules.redirection(with: error, on: id, reports, silent: silent, connections.links))
         }
     }
 

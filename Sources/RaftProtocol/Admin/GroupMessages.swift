@@ -11,6 +11,12 @@ package struct InGroupRequest: Hashable, Sendable {
     package var request: [UInt8]
     /// That of the calling host.
     package var generation: UInt64 = 0
+    /// The address of a leader that the client cannot reach; empty if there is none.
+    package var unreachedAddress = ""
+    /// Only in a relayed call: the URI of the first caller, and how many hosts have passed the call on.
+    package var caller = ""
+    package var relayCount: UInt32 = 0
+
     package init(group: String, method: UInt32, request: [UInt8]) {
         (self.group, self.method, self.request) = (group, method, request)
     }
@@ -19,10 +25,17 @@ package struct InGroupRequest: Hashable, Sendable {
         var message = Raft__Admin__V1__InGroupRequest()
         raft__admin__v1__in_group_request__init(&message)
         (message.method, message.generation) = (method, generation)
+        message.relay_count = relayCount
         return group.withCString { group in
             ProtobufCodec.lending(request) { request in
                 (message.group, message.request) = (UnsafeMutablePointer(mutating: group), request)
-                return ProtobufCodec.encode(message)
+                return unreachedAddress.withCString { address in
+                    caller.withCString { caller in
+                        message.unreached_address = UnsafeMutablePointer(mutating: address)
+                        message.caller = UnsafeMutablePointer(mutating: caller)
+                        return ProtobufCodec.encode(message)
+                    }
+                }
             }
         }
     }
@@ -35,6 +48,9 @@ package struct InGroupRequest: Hashable, Sendable {
                 group: ProtobufCodec.string(message.pointee.group), method: message.pointee.method,
                 request: ProtobufCodec.bytes(message.pointee.request))
             decoded.generation = message.pointee.generation
+            decoded.unreachedAddress = ProtobufCodec.string(message.pointee.unreached_address)
+            decoded.caller = ProtobufCodec.string(message.pointee.caller)
+            decoded.relayCount = message.pointee.relay_count
             return decoded
         }
     }

@@ -39,6 +39,14 @@ extension CallRouter {
     }
 }
 
+extension Channel {
+    /// Makes a host relay the calls for a group, instead of naming a leader that this client cannot reach.
+    func avoiding(_ leader: String?) -> any Channel {
+        guard let leader, let borrowed = self as? BorrowedChannel else { return self }
+        return borrowed.relaying(to: leader)
+    }
+}
+
 private struct Borrower: Connector {
     let group: String
     let pool: ConnectionPool
@@ -51,14 +59,23 @@ private struct Borrower: Connector {
 private final class BorrowedChannel: ChannelWrapper, DirectChannel {
     let base: any Channel
     private let group: String
+    private let unreachedAddress: String
 
-    init(_ group: String, _ base: any Channel) { (self.group, self.base) = (group, base) }
+    init(_ group: String, _ base: any Channel, unreachedAddress: String = "") {
+        self.group = group
+        self.base = base
+        self.unreachedAddress = unreachedAddress
+    }
+
+    func relaying(to address: String) -> any Channel { BorrowedChannel(group, base, unreachedAddress: address) }
 
     var direct: (any DirectChannel)? { base.direct == nil ? nil : self }
     func close() {}
 
     private func inGroup(_ method: Method, _ request: [UInt8]) -> [UInt8] {
-        InGroupRequest(group: group, method: UInt32(method.id), request: request).encoded()
+        var outer = InGroupRequest(group: group, method: UInt32(method.id), request: request)
+        outer.unreachedAddress = unreachedAddress
+        return outer.encoded()
     }
 
     func call(

@@ -69,7 +69,7 @@ package final class NodeFinder {
                 guard let channel = client.pool.openChannel(to: endpoint, purpose: purpose), canAnswerInTime(endpoint)
                 else { continue }
                 if forwards, view.leader == nil { client.directory.withLock { $0.forwardedBlindly() } }
-                return Place(endpoint: endpoint, channel: channel, forwards: forwards)
+                return Place(endpoint: endpoint, channel: channel.avoiding(view.unreachedLeader), forwards: forwards)
             case .connect(let endpoints, let isBrief): try await connect(to: endpoints, isBrief: isBrief)
             case .pause:
                 for node in view.nodes where node.state == .silent {

@@ -41,6 +41,12 @@ package struct Route {
         var leader: String?
         /// Whether nodes should forward writes to the leader that they know.
         var mayForward: Bool
+
+        /// The leader, if the client has tried in vain to reach it.
+        var unreachedLeader: String? {
+            guard mayForward else { return nil }
+            return nodes.first { $0.endpoint == leader && ($0.state == .failing || $0.state == .silent) }?.endpoint
+        }
     }
 
     enum Step: Hashable {

@@ -9,6 +9,7 @@ package enum HostMethods {
     package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
     package static let backup = Method(id: 9, name: "raft.host.v1.Host/Backup", purpose: .peer, roles: [.peer])
     package static let release = Method(id: 11, name: "raft.host.v1.Host/Release", purpose: .peer, roles: [.peer])
+    package static let relay = Method(id: 30, name: "raft.host.v1.Host/Relay", purpose: .peer, roles: [.peer])
     package static let requestTurn = Method(
         id: 21, name: "raft.host.v1.Backups/RequestTurn", purpose: .peer, roles: [.peer])
     package static let listGroups = Method(
@@ -35,6 +36,7 @@ package enum HostMethods {
         .init(method: inGroup, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
         .init(method: backup, kind: .unary, request: "raft.host.v1.BackupRequest", response: "raft.InnerResponse"),
         .init(method: release, kind: .unary, request: "raft.Empty", response: "raft.host.v1.ReleaseResponse"),
+        .init(method: relay, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
         .init(
             method: requestTurn, kind: .unary, request: "raft.host.v1.BackupStep",
             response: "raft.admin.v1.RequestBackupTurnResponse"),
