@@ -47,6 +47,10 @@ package struct ServiceSimulation {
         case .placement: return [Disorder.self, LastingDefects.self]
         case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
+        case .mistakes:
+            return (0..<4).map { _ in
+                world.pick([ProgramTrap.self, ProgramTrap.self, RollingRelease.self, PassingFaults.self])
+            }
         case .messages: return [world.pick(ofMessages), Restore.self] + last
         default:
             let all =

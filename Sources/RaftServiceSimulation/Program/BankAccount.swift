@@ -15,9 +15,12 @@ struct BankAccount: ReplicatedActor, Equatable {
     /// Those that it has applied before its group had their version.
     var premature: [Int] = []
 
-    private mutating func send(_ order: Order, in context: inout Context) {
+    private mutating func debit(_ order: Order) {
         balance -= order.amount
         sent.append(order.number)
+    }
+
+    private func send(_ order: Order, in context: inout Context) {
         let credit = Credit(order: order, requiredVersion: context.version)
         switch order.kind {
         case .plain, .delayed, .announced: context.send(credit, to: order.receiver)
@@ -26,7 +29,10 @@ struct BankAccount: ReplicatedActor, Equatable {
         }
     }
 
-    mutating func fire(_ order: Order, in context: inout Context) { send(order, in: &context) }
+    mutating func fire(_ order: Order, in context: inout Context) {
+        debit(order)
+        send(order, in: &context)
+    }
 
     mutating func undelivered(_ message: UndeliveredMessage, in context: inout Context) {
         guard let order = message.message(as: Credit.self)?.order ?? message.message(as: Cheque.self)?.order
@@ -67,13 +73,16 @@ struct BankAccount: ReplicatedActor, Equatable {
 
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) {
             let program = SimulatedBank.world?.program
-            for order in program?.arrange(orders) ?? orders {
+            for order in orders {
                 program?.reach(.payment, of: order.number)
                 if order.kind == .delayed {
                     context.setTimer(order, after: .milliseconds(order.amount))
                 } else {
-                    account.send(order, in: &context)
+                    account.debit(order)
                 }
+            }
+            for order in program?.arrange(orders) ?? orders where order.kind != .delayed {
+                account.send(order, in: &context)
             }
         }
     }
