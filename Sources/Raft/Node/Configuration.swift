@@ -83,7 +83,7 @@ public struct Configuration: Sendable {
     /// write to the cluster and see how many bytes pass between data centers could learn something about the values that
     /// others write at the same moment. Turn it off if that matters.
     public var compressesForDistantMembers = true
-    /// Whether a node or host without data may become a member of a drill. Never set it in production.
+    /// Whether a node or host without data joins only a drill; otherwise it joins none. Never set it in production.
     public var joinsDrill = false
     /// Whether effects run in a drill, too. Otherwise they wait there, because they would call the systems of production.
     public var performsEffectsInDrill = false

@@ -34,7 +34,8 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     private let peers: any PeerMemory
     private let forwards: ForwardReceiver?
-    private let joinsDrill: Bool
+    /// Nil on a host, which decides that for all its replicas.
+    private let joinsDrill: Bool?
     private let olderMembers: (@Sendable () -> Set<NodeID>)?
     private let wantedVersion: WantedVersion?
     private let ownElectionTimeout: Duration
@@ -48,8 +49,7 @@ final class NodeHandle: PeerReceiver, Sendable {
     ) {
         self.mailbox = mailbox
         self.forwards = forwards
-        // A host decides that for all its replicas.
-        joinsDrill = settings.joinsDrill || settings.environment.share != nil
+        joinsDrill = settings.environment.share == nil ? settings.joinsDrill : nil
         olderMembers = settings.environment.olderMembers
         wantedVersion = settings.environment.wantedVersion
         self.peers = peers
@@ -216,9 +216,12 @@ final class NodeHandle: PeerReceiver, Sendable {
         guard hello.node != mine.node else {
             return .refused("this node has id \(mine.node), too; each node needs its own id")
         }
-        if let theirs = hello.bootstrap, Succession.isDrill(theirs), mine.bootstrap == nil, !joinsDrill {
+        if let theirs = hello.bootstrap, mine.bootstrap == nil, let joinsDrill, Succession.isDrill(theirs) != joinsDrill
+        {
             return .refused(
-                "node \(hello.node) belongs to a drill, which the empty node \(mine.node) joins only with --join-drill (joinsDrill)"
+                joinsDrill
+                    ? "node \(hello.node) belongs to no drill, and the empty node \(mine.node) has --join-drill (joinsDrill)"
+                    : "node \(hello.node) belongs to a drill, which the empty node \(mine.node) joins only with --join-drill (joinsDrill)"
             )
         }
         if let theirs = hello.bootstrap, let ours = mine.bootstrap, theirs != ours {

@@ -48,9 +48,10 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         call.answering { () throws(RPCStatus) in
             let request = try InGroupRequest(decoding: call.request)
             try checkGeneration(of: request, from: call.principal)
-            guard let caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster,
+            guard var caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster,
                 request.relayCount > 0
             else { throw RPCStatus(refusing: "a relayed call needs a caller of this cluster, and a count of relays") }
+            caller.noteForwarding(by: call.principal)
             route(try admit(request, of: caller, in: call, forHost: caller.role == .peer))
         }
     }

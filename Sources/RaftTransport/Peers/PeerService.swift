@@ -93,7 +93,7 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
-        principal.origin = CallerOrigin(via: call.principal)
+        principal.noteForwarding(by: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 

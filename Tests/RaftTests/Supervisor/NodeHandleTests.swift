@@ -25,14 +25,14 @@ struct NodeHandleTests {
             configuration: configuration)
     }
 
-    @Test("An empty node admits a drill only if it is told to", arguments: [false, true])
+    @Test("An empty node admits a drill only if it is told to, and then nothing else", arguments: [false, true])
     func drill(joinsDrill: Bool) {
         var settings = Configuration(id: 1, cluster: "test")
         settings.joinsDrill = joinsDrill
         let empty = NodeHandle(
             settings: settings, mailbox: MessageQueue(loop: ManualLoop(), maximumCount: 1), peers: MemoryPeerMemory())
         #expect((empty.admit(hello(2, bootstrap: 0x7D11_1D11)) == .accepted) == joinsDrill)
-        #expect(empty.admit(hello(2)) == .accepted)
+        #expect((empty.admit(hello(2)) == .accepted) != joinsDrill)
     }
 
     @Test("Its hello message identifies the node")
