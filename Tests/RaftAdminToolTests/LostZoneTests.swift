@@ -14,6 +14,7 @@ struct LostZoneTests {
             guard id != 1, id != 4 else { return ("host:\(id)", .failure(RaftClientError(.unavailable, "silent"))) }
             var list = GroupList(host: id)
             list.knownHosts = namesHosts ? ids : []
+            list.unreachableHosts = [1, 4]
             list.fixedGroupCount = fixedCount
             for (name, voters) in groups where voters.contains(id) {
                 var replica = GroupList.Replica(of: name)
@@ -60,6 +61,20 @@ struct LostZoneTests {
         #expect(ServiceRecovery.rest(in: table) != nil)
         let refusal = #expect(throws: Failure.self) { try ServiceRecovery.steps(without: [1, 2], in: table) }
         #expect(refusal?.code == .refused)
+    }
+
+    @Test("Hosts that are merely cut off do not count as lost")
+    func cutOff() throws {
+        var lists = table(["a": [2, 3, 5], "b": [1, 4, 5]]).lists
+        func current() -> GroupTable { GroupTable(lists.map { ("host:\($0.host)", .success($0)) }) }
+        #expect(current().leader(of: "a", cutOffFrom: 5) == nil)
+        lists[2].unreachableHosts = [1, 2, 3, 4]
+        #expect(current().leader(of: "a", cutOffFrom: 5) == 2)
+        #expect(throws: Failure.self) { try ServiceRecovery.steps(without: [1, 2, 3, 4], in: current()) }
+
+        #expect(try ServiceRecovery.steps(without: [1, 4], in: current()).map(\.name) == ["b"])
+        lists[0].unreachableHosts = [1]
+        #expect(throws: Failure.self) { try ServiceRecovery.steps(without: [1, 4], in: current()) }
     }
 
     @Test(

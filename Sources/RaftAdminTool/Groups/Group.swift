@@ -235,9 +235,22 @@ struct GroupRecover: AsyncParsableCommand {
     func run() async throws {
         if let lost { return try await ServiceRecovery(lost: lost.ids, options: options).run() }
         guard let name, let on else { return }
+        try await checkLeader(of: name, besides: on.id)
         try await Group.make(
             .recover(name), at: on.id, options,
             "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"
+        )
+    }
+
+    /// Asks only briefly, because lost hosts never answer.
+    private func checkLeader(of name: String, besides host: NodeID) async throws(Failure) {
+        var brief = options
+        brief.timeout = TimeArgument(min(options.timeout.duration / 2, .seconds(3)))
+        let table = try? await brief.withAdmin { try await StopCheck.groups($0, $1) }
+        guard let leader = table?.leader(of: name, cutOffFrom: host) else { return }
+        throw Failure(
+            .refused,
+            "recovery refused: host \(leader) leads group \(name), and host \(host) is merely cut off from it; repair the network"
         )
     }
 }

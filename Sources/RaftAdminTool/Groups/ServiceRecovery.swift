@@ -35,7 +35,7 @@ struct ServiceRecovery {
         try Group.say("\(count) groups are recovered, each with one voter", options)
     }
 
-    /// - Throws: for an unknown id, or if another host is silent.
+    /// - Throws: for an unknown id, if another host is silent, or if a lost one still runs.
     static func steps(without lost: [NodeID], in table: GroupTable) throws(Failure) -> [Step] {
         try table.checkExistence(of: lost)
         if let silence = table.silence(besides: lost) {
@@ -48,10 +48,18 @@ struct ServiceRecovery {
         for list in table.lists where !lost.contains(list.host) {
             for replica in list.replicas { survivors[replica.group, default: []].append(list.host) }
         }
-        return table.rows.map(\.replica).filter { replica in
+        let steps = table.rows.map(\.replica).filter { replica in
             !replica.voters.isEmpty && replica.voters.count(where: lost.contains) * 2 >= replica.voters.count
         }
         .map { Step(name: $0.group, survivors: survivors[$0.group] ?? []) }
+        let names = Set(steps.map(\.name))
+        if !names.isEmpty, let sign = lost.compactMap({ table.sign(ofRunning: $0, groups: names) }).first {
+            throw Failure(
+                .refused,
+                "\(sign), so a recovery could split groups in two; repair the network, stop that host for good, or recover groups by name"
+            )
+        }
+        return steps
     }
 
     /// Returns the host that has recovered the group. Only a refusal leads to the next one: after any other error, the
