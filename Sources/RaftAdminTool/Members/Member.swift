@@ -29,7 +29,10 @@ struct MemberChangeOptions: ParsableArguments {
     }
 
     func make(_ request: ConfigurationRequest, waiting: Bool = false, forced: Bool = false) async throws {
-        try await make(request, waiting: waiting) { client in
+        try await make(request, waiting: waiting) { client, context in
+            if !forced, let change = request.membership {
+                try await SuccessorCheck(request: change, options: self.client).run(client, context)
+            }
             try await client.change(
                 request, waiting: waiting, forced: forced, ifUnchangedSince: ifEntry?.id,
                 timeout: self.client.timeout.duration)
@@ -38,14 +41,14 @@ struct MemberChangeOptions: ParsableArguments {
 
     /// Makes the change with the calls in `send`, and prints the resulting members.
     func make(
-        _ request: ConfigurationRequest, waiting: Bool, send: (AdminClient) async throws -> Void
+        _ request: ConfigurationRequest, waiting: Bool, send: (AdminClient, ClusterContext) async throws -> Void
     ) async throws {
         let catchUp = waiting ? CatchUp(request) : nil
         let awaited = catchUp.map { "node \($0.node) to be added and to catch up" }
         let result = try await client.withAdmin(awaited: awaited) { client, context in
             let deadline = ContinuousClock.now + self.client.timeout.duration
             do {
-                try await send(client)
+                try await send(client, context)
             } catch let error as RaftClientError {
                 guard let catchUp else { throw error }
                 try await catchUp.resume(after: error, until: deadline, client, context)
@@ -94,9 +97,10 @@ extension MemberChangeOptions {
 struct VoterChangeOptions: ParsableArguments {
     @Flag(
         help: """
-            Make the change even if no majority of the new voters answers, or too few zones for `raft member copies`. \
-            Without this flag such a change is refused, because writes could stop. If the new voters stay silent, the \
-            leader reverts the change. If the zones do, writes wait for them.
+            Make the change even if no majority of the new voters answers, or too few zones for `raft member copies`, or \
+            if the leader leaves and too few of the new voters reach each other. Without this flag such a change is \
+            refused, because writes could stop. If the new voters stay silent, the leader reverts the change. If the \
+            zones do, writes wait for them.
             """)
     var force = false
 

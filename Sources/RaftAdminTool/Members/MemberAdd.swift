@@ -42,7 +42,7 @@ struct MemberAdd: AsyncParsableCommand {
         let request = ConfigurationRequest.add(
             node.id, address: address, promotedWhenReady: promote, zone: zone, isWitness: witness)
         guard let zone else { return try await options.make(request, waiting: wait) }
-        try await options.make(request, waiting: wait) { client in
+        try await options.make(request, waiting: wait) { client, _ in
             let deadline = ContinuousClock.now + options.client.timeout.duration
             do {
                 try await client.addMember(
