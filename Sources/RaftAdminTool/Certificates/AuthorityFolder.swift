@@ -34,6 +34,17 @@ struct AuthorityFolder {
         path = URL(fileURLWithPath: key).deletingLastPathComponent().path
     }
 
+    /// Runs `body` while no other process does so for this key, if its file can be locked. The lock of the folder would not
+    /// do, because writing a list takes that.
+    static func excludingOthers(fromKey key: String, _ body: () async throws -> Void) async throws {
+        let lock = open(key, O_RDONLY | O_CLOEXEC)
+        guard lock >= 0 else { return try await body() }
+        defer { close(lock) }
+        while flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK { try await Task.sleep(for: .milliseconds(50)) }
+        defer { flock(lock, LOCK_UN) }
+        try await body()
+    }
+
     /// The authority's certificates that have not expired.
     func issued() -> [Issued] { certificates(where: authority.hasIssued) }
 

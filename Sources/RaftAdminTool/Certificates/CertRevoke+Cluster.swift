@@ -28,6 +28,12 @@ extension CertRevoke {
         } catch let failure as Failure {
             return .failure(failure)
         }
+        guard force || !own.contains(where: revoked.contains) else {
+            throw Failure(
+                .refused,
+                "\(crl) revokes the context's own certificate, and nothing was changed; run `raft cert rotate` on it first, or add --force"
+            )
+        }
         var expiries: [NodeID: Int64] = [:]
         for issued in chosen + folder.issued() where added.contains(issued.info.serial) {
             if let id = issued.node { expiries[id] = max(expiries[id] ?? .min, issued.info.notAfter) }

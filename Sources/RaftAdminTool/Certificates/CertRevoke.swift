@@ -62,6 +62,11 @@ struct CertRevoke: AsyncParsableCommand {
     }
 
     func run() async throws {
+        // Two commands at once could each pass the check, and together shut out a majority.
+        try await AuthorityFolder.excludingOthers(fromKey: caKey) { try await revoke() }
+    }
+
+    private func revoke() async throws {
         var options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
         options?.timeout = timeout
         let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca, key: caKey) }
@@ -69,9 +74,11 @@ struct CertRevoke: AsyncParsableCommand {
         if let options {
             let endpoints = try await checkCluster(options, folder, chosen)
             try writeList(revoking: chosen, in: folder)
+            if case .failure = endpoints { warnOfUncheckedMembers(chosen) }
             try await send(to: endpoints, options, of: folder.authority)
         } else {
             try writeList(revoking: chosen, in: folder)
+            warnOfUncheckedMembers(chosen)
             if !chosen.isEmpty || !serial.isEmpty {
                 Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
             }
@@ -143,6 +150,15 @@ struct CertRevoke: AsyncParsableCommand {
             try add(found, of: holder)
         }
         return chosen
+    }
+
+    /// The list also reaches a cluster through bundles and `--crl`, where nothing checks it.
+    private func warnOfUncheckedMembers(_ chosen: [AuthorityFolder.Issued]) {
+        let ids = Set(chosen.filter { !$0.isReplaced }.compactMap(\.node)).sorted()
+        guard !ids.isEmpty else { return }
+        Console.error(
+            "the list shuts out \(ids.named) as soon as any member gets it, also in a bundle; if the cluster needs them, install new certificates there first"
+        )
     }
 
     /// A machine has a second certificate then, with which it would remain a member.
