@@ -6,14 +6,17 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
     private let forClients, forHosts: MachineService<Node.Served>
     private let searches: GroupSearches<Node.Replicated>
     private let calls: any HostCalls
+    /// Relays waits for a change, which could otherwise use up the calls that one connection may have in flight.
+    private let waits: any HostCalls
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        calls: any HostCalls, audit: AuditLog, timers: any Loop
+        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop
     ) {
         self.host = host
         self.replicas = replicas
         self.calls = calls
+        self.waits = waits
         searches = GroupSearches(host)
         forClients = MachineService(rules, audit: audit, timers: timers)
         forHosts = MachineService(rules, audit: audit, timers: timers, isForHosts: true)
@@ -131,7 +134,8 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         let call = admitted.call
         let rules = rules(for: admitted)
         let request = admitted.relayed(generation: host.generation.id)
-        calls.call(target, HostMethods.relay, request, within: call.timeout ?? ServerCall.longestWait) { answer in
+        let carrier = call.method.id == ClientMethods.awaitChange.id ? waits : calls
+        carrier.call(target, HostMethods.relay, request, within: call.timeout ?? ServerCall.longestWait) { answer in
             switch answer {
             case .success(let bytes): call.respond(bytes)
             case .failure(let status):

@@ -110,7 +110,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
         hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         self.hooks = hooks
         clients = GroupClientService(
-            host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop)
+            host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire),
+            waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop)
     }
 
     /// Closes everything if the program does not fit the data.

@@ -85,7 +85,8 @@ final class ServiceHost: @unchecked Sendable {
             makeNode: { [unowned self] plan throws(RaftError) in try makeNode(plan, router, lifetime) })
         let audit = try AuditLog(nil, node: id, logger: machine.logger, timers: host.loop)
         let rules = ClientRules(of: SimulatedBank.self, in: world.layout)
-        let clients = GroupClientService(host, nodes, rules, calls: calls, audit: audit, timers: host.loop)
+        let clients = GroupClientService(
+            host, nodes, rules, calls: calls, waits: calls, audit: audit, timers: host.loop)
         let backups = HostBackupService(host, calls) { nodes[$0]?.batchReceiver }
         var forHosts = ServiceTable()
         forHosts.register(HostMethods.inGroup, clients.serveHost)
