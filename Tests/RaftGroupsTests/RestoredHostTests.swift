@@ -44,10 +44,25 @@ struct RestoredHostTests {
         lab.world.host(1).strangers = [2, 3, 4, 5]
         try lab.start(1)
         let empty = try #require(lab.world.host(1).host)
-        if joinsDrill { empty.context.connections.joinsDrill = true }
+        empty.context.connections.joinsDrill = joinsDrill
+        empty.context.publishGeneration()
         try restore(4, Self.drill, in: lab)
         try lab.pass(seconds: 5)
         #expect(empty.generation.isDrill == joinsDrill)
+    }
+
+    @Test("An empty host that is to join a drill stays apart from hosts that were never restored")
+    func awaiting() throws {
+        let lab = try HostLab(starting: [1])
+        let empty = try #require(lab.world.host(1).host)
+        empty.context.connections.joinsDrill = true
+        empty.context.publishGeneration()
+        try lab.start(2)
+        try lab.pass(seconds: 5)
+        let production = try #require(lab.world.host(2).host)
+        #expect(production.context.connections.peers[1]?.beat == nil)
+        #expect(empty.context.connections.peers[2]?.beat == nil)
+        #expect(production.generation.id == 0)
     }
 
     @Test("A drill calls and announces the addresses of its restore, whatever its settings say")

@@ -114,7 +114,7 @@ package enum SettingTable {
                 "Start with an empty directory: after the loss of a disk, or with --members as an added host."),
             Setting(
                 "--join-drill", .both, .on { $0.process.node.joinsDrill = true },
-                "With an empty directory, also accept a drill as the cluster to join. Never set it in production."),
+                "With an empty directory, join a drill, and no other cluster. Never set it in production."),
             Setting(
                 "--only-listed-hosts", .host, .on { $0.process.acceptsUnlistedHosts = false },
                 "Refuse hosts that --members does not name, even with a valid certificate. Every start then needs --members."

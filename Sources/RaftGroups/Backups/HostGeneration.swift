@@ -21,6 +21,14 @@ package struct HostGeneration: Hashable, Sendable {
 
     package var isDrill: Bool { Succession.isDrill(id) }
 
+    /// What a host without data announces until it has joined a drill. With 0, production would take it for one of its own.
+    /// The id is lower than that of every restore, and is never stored.
+    static var awaitingDrill: HostGeneration {
+        var succession = Succession(supersedesSource: false)
+        succession.isDrill = true
+        return HostGeneration(id: succession.generation(from: 0))
+    }
+
     /// Reads the stored form.
     init(id: UInt64, records: [UInt64]) {
         let stored = ClusterGeneration(id: id, records: records)

@@ -50,6 +50,7 @@ package struct HostRestore {
                 incarnation: draw(), attempt: attempt, succession)
             contents.replicas.append((name, plan, snapshot))
         }
+        contents.isOfDrill = generation.isDrill
         contents.deleted = backup.deleted
         contents.notes = HostMemory.notes(restoring: generation, saved: elsewhere, on: hosts)
         try contents.write(to: path, cluster: cluster, host: host, incarnation: draw(), fileSystem: fileSystem)

@@ -102,7 +102,8 @@ final class HostContext: @unchecked Sendable {
     /// Call it after ``HostMemory/generation`` has changed.
     func publishGeneration() {
         let generation = memory.generation
-        connections.beat.generation = generation
+        let awaitsDrill = connections.joinsDrill && generation.id == 0 && log.contents.replicas.isEmpty
+        connections.beat.generation = awaitsDrill ? .awaitingDrill : generation
         publishedGeneration.withLock { $0 = generation }
     }
 

@@ -76,6 +76,13 @@ package final class Rejoiner: Sendable {
     {
         guard let maximumCount, DamagedData.isDamage(error), !state.withLock({ $0.hasBegun }) else { throw error }
         try data.checkMayBegin(after: error, maximumCount: maximumCount, now: now)
+        // The addresses of the drill are in the damaged log, and the settings may list those of production.
+        if !settings.node.joinsDrill, try data.isOfDrill() {
+            throw RaftError(
+                error.code,
+                "host \(settings.node.id) belongs to a drill, and rejoins only with --join-drill (joinsDrill) and the addresses of that drill. \(error.message)"
+            )
+        }
         if try !data.isNewDisk() {
             let reason = "it keeps its data until a leader takes it back, and tries its files again: \(error.finding)"
             if state.withLock({ exchange(&$0.lastFailure, with: error) }) != error {

@@ -122,6 +122,11 @@ package struct DamagedData: Sendable {
     /// Records whether the node is the only member. A damaged log could not say it.
     package func note(isSole: Bool) throws(RaftError) { try setMark(solePath, isSole) }
 
+    /// Records whether a host is restored as a drill. A damaged log could not say it.
+    func note(isOfDrill: Bool) throws(RaftError) { try setMark(directory + "/drill", isOfDrill) }
+
+    package func isOfDrill() throws(RaftError) -> Bool { try list(directory).contains("drill") }
+
     private func setMark(_ mark: String, _ isSet: Bool) throws(RaftError) {
         guard try exists(mark) != isSet else { return }
         if isSet { try fileSystem.open(mark, .createEmpty).close() } else { try fileSystem.remove(mark) }

@@ -5,6 +5,7 @@ package struct RestoredHost {
     package var replicas: [(name: String, plan: RestorePlan, snapshot: any SnapshotReader)] = []
     package var deleted: [String] = []
     package var notes: [String: [UInt8]] = [:]
+    package var isOfDrill = false
 
     package init() {}
 
@@ -19,6 +20,9 @@ package struct RestoredHost {
             do {
                 try clear(unused.directory)
                 try fill(unused.directory)
+                try DamagedData(
+                    in: unused.directory.path, cluster: identity.cluster, node: host, fileSystem: fileSystem
+                ).note(isOfDrill: isOfDrill)
             } catch {
                 throw RaftError(error, or: .storage)
             }
