@@ -13,6 +13,11 @@ struct SnapshotRecovery: Sendable {
     /// The configurations of the snapshots and of the log, in order of index.
     private(set) var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
 
+    /// After a crash, a damaged snapshot may still lie beside its replacement. It needs no second one.
+    var newest: SnapshotManifest? {
+        snapshots.first { $0.last == snapshots[0].last && !unusable.contains($0.id) } ?? snapshots.first
+    }
+
     /// - Parameters:
     ///   - lost: The manifest of a snapshot that may be gone. It has the members, which is all that a whole state lacks.
     ///   - isReadable: Reads a whole snapshot to check it. Called only for a snapshot that is about to replace the log.

@@ -202,7 +202,7 @@ actor Supervisor: Activated {
             now: loops.loop.now,
             snapshots: SnapshotState(
                 builder: recovered.incarnation, isEnabled: snapshotStore != nil && applier.makesSnapshots,
-                newest: recovery.snapshots.first, now: loops.loop.now))
+                newest: recovery.newest, now: loops.loop.now))
         for id in recovery.unusable { state.snapshots.noteDamage(id) }
         applier.gate.begin(state.beginFloor(isFounding: initialConfiguration != nil))
         var status = NodeStatus(
