@@ -246,7 +246,8 @@ package.targets += [
     tests("TidyTests", []),  // The house rules.
     tests("PaperTests", ["Raft"]),
     tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
-    tests("CorpusTests", ["RaftCommand", "RaftSimulation", "NIOEmbedded"]),  // Runs Tests/Tools/Fuzzing/Corpus.
+    // Runs Tests/Tools/Fuzzing/Corpus.
+    tests("CorpusTests", ["RaftCommand", "RaftEmbedding", "RaftSimulation", "NIOEmbedded"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),
     tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand"] + examples.map(\.name)),
