@@ -20,6 +20,9 @@ struct LinkWatch: Sendable {
     private var toldTerm: Term = 0
 
     private static let interval = Duration.seconds(1)
+    /// How long a link may be silent before a follower reports it as broken. One lost request is not enough. It does not
+    /// depend on the follower's timers, because the leader must know how old a report can be.
+    private static let silenceLimit = interval * 2
     /// Requests for real reads have random ids.
     private static let id: UInt64 = 1
     /// The links grow with the square of this number.
@@ -37,8 +40,8 @@ struct LinkWatch: Sendable {
         return needed.count <= maximumMemberCount ? needed.filter { $0 != me } : nil
     }
 
-    /// How long a member may be silent before its link counts as broken. One lost request is not enough.
-    static func patience(_ timing: ClusterTiming) -> Duration { max(interval * 2, timing.electionTimeout.upperBound) }
+    /// How long a member may be silent before the leader reports its link as broken.
+    static func patience(_ timing: ClusterTiming) -> Duration { max(silenceLimit, timing.electionTimeout.upperBound) }
 
     /// How long a broken link can still count as working.
     static func longestDelay(_ timing: ClusterTiming) -> Duration { patience(timing) + interval * 2 }
@@ -65,7 +68,7 @@ struct LinkWatch: Sendable {
         for at in tested.indices {
             let since = tested[at].unansweredSince ?? state.now
             tested[at].unansweredSince = since
-            if state.now - since >= Self.patience(state.timing) { tested[at].condition = .broken }
+            if state.now - since >= Self.silenceLimit { tested[at].condition = .broken }
             effects.add(.askReadIndex(tested[at].peer, ReadIndexRequest(term: 0, asker: state.me, id: Self.id)))
         }
     }
