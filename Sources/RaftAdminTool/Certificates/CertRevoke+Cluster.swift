@@ -35,7 +35,10 @@ extension CertRevoke {
             )
         }
         var expiries: [NodeID: Int64] = [:]
-        for issued in chosen + folder.issued() where added.contains(issued.info.serial) {
+        for issued in chosen + folder.issued() {
+            // An earlier command may have revoked a current certificate without sending the list.
+            let isListed = revoked.contains(CertificateID(authority: authority, serial: issued.info.serial))
+            guard added.contains(issued.info.serial) || isListed && !issued.isReplaced else { continue }
             if let id = issued.node { expiries[id] = max(expiries[id] ?? .min, issued.info.notAfter) }
         }
         let shutOut = survey.members(shutOutBy: revoked, expiries: expiries)
@@ -86,7 +89,8 @@ extension CertRevoke {
         guard let error = errors.first else { return }
         let failure = Failure(error)
         let advice =
-            errors.count < answers.count ? "the others pass the list on, except to revoked members" : repeatAdvice
+            errors.count < answers.count
+            ? "the revocation is final, and the others pass the list on, except to revoked members" : repeatAdvice
         throw Failure(failure.code, "\(failure.message); \(advice). A member before 0.5.0 needs the file and --crl")
     }
 }

@@ -11,7 +11,7 @@ struct CertificateSurvey {
     ///
     /// - Parameters:
     ///   - revoked: all that the list revokes. An earlier command may have added to it without sending it.
-    ///   - expiries: for each node of which this command revokes certificates, when the last of those expires.
+    ///   - expiries: for each node with revoked certificates that it may still use, when the last of those expires.
     func members(shutOutBy revoked: RevokedSerials, expiries: [NodeID: Int64]) -> Set<NodeID> {
         members.filter { id in
             // The others may reach a member that this command does not.
