@@ -1794,12 +1794,12 @@ static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_desc
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
-    "are_all_disks_full",
+    "is_quorum_full",
     12,
     PROTOBUF_C_LABEL_NONE,
     PROTOBUF_C_TYPE_BOOL,
     0,   /* quantifier_offset */
-    offsetof(Raft__Client__V1__ErrorDetail, are_all_disks_full),
+    offsetof(Raft__Client__V1__ErrorDetail, is_quorum_full),
     NULL,
     NULL,
     0,             /* flags */
@@ -1807,9 +1807,9 @@ static const ProtobufCFieldDescriptor raft__client__v1__error_detail__field_desc
   },
 };
 static const unsigned raft__client__v1__error_detail__field_indices_by_name[] = {
-  6,   /* field[6] = are_all_disks_full */
   0,   /* field[0] = code */
   5,   /* field[5] = is_held */
+  6,   /* field[6] = is_quorum_full */
   3,   /* field[3] = leader_address */
   2,   /* field[2] = leader_id */
   1,   /* field[1] = outcome */

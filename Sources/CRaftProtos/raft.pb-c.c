@@ -3318,12 +3318,12 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
-    "are_all_disks_full",
+    "is_quorum_full",
     12,
     PROTOBUF_C_LABEL_NONE,
     PROTOBUF_C_TYPE_BOOL,
     0,   /* quantifier_offset */
-    offsetof(Raft__Peer__V1__ForwardReply, are_all_disks_full),
+    offsetof(Raft__Peer__V1__ForwardReply, is_quorum_full),
     NULL,
     NULL,
     0,             /* flags */
@@ -3331,10 +3331,10 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
   },
 };
 static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
-  8,   /* field[8] = are_all_disks_full */
   2,   /* field[2] = code */
   0,   /* field[0] = id */
   7,   /* field[7] = is_held */
+  8,   /* field[8] = is_quorum_full */
   6,   /* field[6] = leader_address */
   5,   /* field[5] = leader_id */
   3,   /* field[3] = message */

@@ -13,21 +13,21 @@ package struct ErrorDetail: Hashable, Sendable {
     /// ``RaftTransport/RPCStatus/init(future:_:)``. 0 for other errors.
     package var revision: UInt64
     fileprivate var isHeld: Bool
-    /// See ``RaftError/areAllDisksFull``.
-    package var areAllDisksFull: Bool
+    /// See ``RaftError/isQuorumFull``.
+    package var isQuorumFull: Bool
 
     package var kind: RaftError.Code { RaftError.Code(named: code) }
 
     package init(
         code: String, outcome: RaftError.Outcome, leader: LeaderHint?, revision: UInt64 = 0, isHeld: Bool = false,
-        areAllDisksFull: Bool = false
+        isQuorumFull: Bool = false
     ) {
         self.code = code
         self.outcome = outcome
         self.leader = leader
         self.revision = revision
         self.isHeld = isHeld
-        self.areAllDisksFull = areAllDisksFull
+        self.isQuorumFull = isQuorumFull
     }
 
     package func encoded() -> [UInt8] {
@@ -43,7 +43,7 @@ package struct ErrorDetail: Hashable, Sendable {
         message.leader_address = arena.string(leader?.clientAddress ?? "")
         message.revision = revision
         message.is_held = isHeld ? 1 : 0
-        message.are_all_disks_full = areAllDisksFull ? 1 : 0
+        message.is_quorum_full = isQuorumFull ? 1 : 0
         return ProtobufCodec.encode(message)
     }
 
@@ -59,7 +59,7 @@ package struct ErrorDetail: Hashable, Sendable {
                     ? .nothingHappened : .unknown,
                 leader: id == 0 ? nil : LeaderHint(id: NodeID(id), address: address.isEmpty ? nil : address),
                 revision: message.pointee.revision, isHeld: message.pointee.is_held != 0,
-                areAllDisksFull: message.pointee.are_all_disks_full != 0)
+                isQuorumFull: message.pointee.is_quorum_full != 0)
         }
     }
 }
@@ -91,7 +91,7 @@ extension RPCStatus {
             }
         let detail = ErrorDetail(
             code: error.code.description, outcome: error.outcome, leader: error.leader, isHeld: error.isHeld,
-            areAllDisksFull: error.areAllDisksFull)
+            isQuorumFull: error.isQuorumFull)
         self.init(code, error.message, details: detail.encoded())
     }
 

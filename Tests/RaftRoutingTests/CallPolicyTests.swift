@@ -108,7 +108,7 @@ struct CallPolicyTests {
     func fullDisks() {
         let one = RPCStatus(RaftError(.outOfSpace, "full"))
         #expect(CallPolicy.judge(one, isRead: false, endpoint: "a") == .later)
-        let all = RPCStatus(RaftError.allDisksFull("full"))
+        let all = RPCStatus(RaftError.quorumFull("full"))
         #expect(
             CallPolicy.judge(all, isRead: false, endpoint: "a") == .give(up: RaftClientError(.unavailable, "a: full")))
     }

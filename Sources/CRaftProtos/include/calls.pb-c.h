@@ -311,9 +311,9 @@ struct  Raft__Client__V1__ErrorDetail
    */
   protobuf_c_boolean is_held;
   /*
-   * With outOfSpace: no voter has room, so a repetition is of no use until space is freed. Missing before 0.6.0.
+   * With outOfSpace: no quorum has room, so a repetition is of no use until space is freed. Missing before 0.6.0.
    */
-  protobuf_c_boolean are_all_disks_full;
+  protobuf_c_boolean is_quorum_full;
 };
 #define RAFT__CLIENT__V1__ERROR_DETAIL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__error_detail__descriptor) \

@@ -629,7 +629,7 @@ struct  Raft__Peer__V1__ForwardReply
    * As in raft.client.v1.ErrorDetail.
    */
   protobuf_c_boolean is_held;
-  protobuf_c_boolean are_all_disks_full;
+  protobuf_c_boolean is_quorum_full;
 };
 #define RAFT__PEER__V1__FORWARD_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_reply__descriptor) \

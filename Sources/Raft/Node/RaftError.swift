@@ -190,15 +190,15 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the call is held, because one like it has trapped or hangs: see `docs/library/traps.md`.
     public var isHeld: Bool { contents.cause is Hold }
 
-    private struct AllDisksFull {}
+    private struct QuorumFull {}
 
-    /// Creates the refusal of a write that no voter has room for.
-    package static func allDisksFull(_ message: String) -> RaftError {
-        RaftError(.outOfSpace, message, cause: AllDisksFull())
+    /// Creates the refusal of a write that no quorum has room for.
+    package static func quorumFull(_ message: String) -> RaftError {
+        RaftError(.outOfSpace, message, cause: QuorumFull())
     }
 
     /// Whether a repetition is of no use until somebody frees space.
-    package var areAllDisksFull: Bool { contents.cause is AllDisksFull }
+    package var isQuorumFull: Bool { contents.cause is QuorumFull }
 
     package var corruption: Corruption? { contents.corruption }
     /// What the message says, as a value, for callers that need more than ``code``. It does not cross the network.

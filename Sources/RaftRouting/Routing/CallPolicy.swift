@@ -51,7 +51,7 @@ enum CallPolicy {
         case .compacted?: return giveUp(.compacted)
         case .sessionExpired?: return giveUp(.sessionExpired)
         case .replyDropped?: return giveUp(.outcomeUnknown)
-        case .outOfSpace? where detail?.areAllDisksFull == true: return giveUp(.unavailable)
+        case .outOfSpace? where detail?.isQuorumFull == true: return giveUp(.unavailable)
         case .overloaded?, .outOfSpace?, .changeInProgress?, .notCommittedInTerm?, .transferInProgress?: return .later
         // These answers of the leader are final: another node cannot change members, transfer leadership or send
         // snapshots.

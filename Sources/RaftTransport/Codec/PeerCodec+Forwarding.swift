@@ -90,7 +90,7 @@ extension PeerCodec {
                 ? RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_UNKNOWN
                 : RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED
             body.is_held = error.isHeld ? 1 : 0
-            body.are_all_disks_full = error.areAllDisksFull ? 1 : 0
+            body.is_quorum_full = error.isQuorumFull ? 1 : 0
             body.leader_id = error.leader?.id.rawValue ?? 0
             body.leader_address = arena.string(error.leader?.address ?? "")
         }
@@ -115,10 +115,10 @@ extension PeerCodec {
             ? nil : LeaderHint(id: NodeID(body.leader_id), address: address.isEmpty ? nil : address)
         let code = RaftError.Code.ofWrites.first { $0.description == name }
         let text = ProtobufCodec.string(body.message).cut(toBytes: maximumTextBytes)
-        if code == .outOfSpace, body.are_all_disks_full != 0,
+        if code == .outOfSpace, body.is_quorum_full != 0,
             body.outcome == RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED
         {
-            return ForwardReply(id: body.id, result: .failure(.allDisksFull(text)))
+            return ForwardReply(id: body.id, result: .failure(.quorumFull(text)))
         }
         let isHeld = body.is_held != 0 || ReleasedWire.isHold(text)
         return ForwardReply(

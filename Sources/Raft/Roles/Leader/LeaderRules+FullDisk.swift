@@ -8,6 +8,22 @@ extension LeaderRules {
             configuration?.isVoter(peer.peer) == true && !peer.isWitness && peer.facts.isFull != true
         }
         if mayHandOver || state.mayAdmitSoonWhenFull(proposal) { return RaftError(.outOfSpace, text) }
-        return .allDisksFull("\(text); no other voter has room, so free some space")
+        return .quorumFull("\(text); no other voter has room, so free some space")
+    }
+
+    /// The answer of a leader that has room, while so many voters are full and behind that no quorum is left; else nil.
+    /// Such a leader commits nothing, so it would not even notice that its own disk has filled.
+    func refusalForFullVoters(of proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
+        var full: [NodeID] = []
+        for at in progress.indices where progress[at].facts.isFull == true {
+            let peer = progress[at].peer
+            if progress[at].matchIndex < state.log.last.index, isInContact(peer, state) { full.append(peer) }
+        }
+        guard !full.isEmpty, proposal.kind != .blank, !state.mayAdmitSoonWhenFull(proposal),
+            let voterSets = state.membership.current?.voterSets,
+            voterSets.contains(where: { $0.count(where: full.contains) * 2 >= $0.count })
+        else { return nil }
+        return .quorumFull(
+            "the disks of the nodes \(full) are full, and the other voters are no majority; free some space")
     }
 }

@@ -144,6 +144,8 @@ struct LeaderRules: RoleRules {
             state.settings.reached(.proposalRefusedWhenFull)
             let error = refusal(of: proposal, for: shortage, state)
             effects.add(.fail([proposal.call], error))
+        } else if let error = refusalForFullVoters(of: proposal, state) {
+            effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             proposals.byteCount + gatheredBytes + bytes > limit,
             proposals.byteCount + gatheredBytes > 0

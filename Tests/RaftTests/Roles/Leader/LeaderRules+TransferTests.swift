@@ -309,13 +309,30 @@ struct LeaderRulesTransferTests {
         let desk = try Self.leader { $0.environment.mayFreeSpace = { $0.first == 0 } }
         func isFinal(_ command: UInt8 = 1) -> Bool {
             let proposal = Proposal(payload: [command], call: PendingCall())
-            return desk.rules.refusal(of: proposal, for: RaftError(.outOfSpace, "full"), desk.state).areAllDisksFull
+            return desk.rules.refusal(of: proposal, for: RaftError(.outOfSpace, "full"), desk.state).isQuorumFull
         }
         desk.step([Self.beats(2, isFull: true), Self.beats(3, isFull: false), Self.shortage])
         #expect(!isFinal())
         desk.step([Self.beats(3, isFull: true)])
         #expect(isFinal())
         #expect(!isFinal(0))
+    }
+
+    @Test("A leader with room refuses writes while full followers leave it no quorum")
+    func fullFollowers() throws {
+        let desk = try Self.leader()
+        func takesWrite() -> Bool { desk.step([.command("x")]).acts.contains { $0.kind == "write(append)" } }
+        desk.step([Self.beats(2, isFull: true), Self.beats(3, isFull: false)])
+        #expect(takesWrite())
+        func isRefused() -> Bool {
+            let proposal = Proposal(payload: [1], call: PendingCall())
+            return desk.rules.refusalForFullVoters(of: proposal, desk.state)?.isQuorumFull == true
+        }
+        #expect(!isRefused())
+        desk.step([Self.beats(3, isFull: true)])
+        #expect(isRefused() && !takesWrite())
+        desk.step([Self.beats(2, isFull: false)])
+        #expect(!isRefused())
     }
 
     @Test("Leadership is not transferred to a member with a full disk, by preference or on request")
