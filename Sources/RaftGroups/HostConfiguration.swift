@@ -98,6 +98,8 @@ public struct HostStatus: Hashable, Sendable {
     package var reachedHosts: [NodeID] = []
     /// The hosts that run, but whose link with this one is broken in either direction.
     package var cutOffHosts: Set<NodeID> = []
+    /// While its own disk is full: this host, and the others that answer but complete no write. Otherwise empty.
+    package var fullHosts: [NodeID] = []
     /// Why the host as a whole makes no progress.
     package var problem: String?
     /// The groups whose state machine does not get on with committed entries.
@@ -117,4 +119,12 @@ public struct HostStatus: Hashable, Sendable {
     package var moves: [String: NodeID] = [:]
 
     package init() {}
+
+    /// Why a group with these voters can elect no leader until somebody frees space; nil if that is not the reason.
+    package func lackOfRoom(forVoters voters: [NodeID]) -> RaftError? {
+        let full = voters.filter(fullHosts.contains)
+        guard !full.isEmpty, full.count * 2 >= voters.count else { return nil }
+        return .quorumFull(
+            "the hosts \(full) cannot write, and the disk of host \(fullHosts[0]) is full; free some space")
+    }
 }

@@ -8,6 +8,12 @@ struct GroupCall: Sendable {
 
     var isDelivery: Bool { call.method.id == HostMethods.deliver.id }
 
+    /// Whether it is a client's command, or begins a session for one.
+    var isWrite: Bool {
+        [ClientMethods.propose.id, ClientMethods.proposeBatch.id, ClientMethods.registerSession.id].contains(
+            call.method.id)
+    }
+
     /// Whether a replica answers it without any leader.
     func isLocal(kept: KeptResults) -> Bool {
         switch call.method.id {

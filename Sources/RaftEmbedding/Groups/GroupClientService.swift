@@ -97,7 +97,12 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         guard let (node, loop) = replicas.serving(admitted.request.group), node.raft.gate.refusal == nil,
             node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
         else { return redirect(admitted) }
-        let step = rules(for: admitted).step(leader: node.raft.withStatus { $0.leader?.id }, cutOff: host.cutOffHosts)
+        let leader = node.raft.withStatus { $0.leader?.id }
+        if leader == nil, admitted.isWrite {
+            let voters = node.raft.withStatus { $0.configuration?.voters ?? [] }
+            if let refusal = host.status.lackOfRoom(forVoters: voters) { return admitted.call.fail(RPCStatus(refusal)) }
+        }
+        let step = rules(for: admitted).step(leader: leader, cutOff: host.cutOffHosts)
         guard step != .serve, !admitted.isLocal(kept: service(for: admitted).kept) else {
             return serve(admitted, on: node, loop: loop)
         }

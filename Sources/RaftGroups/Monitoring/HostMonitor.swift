@@ -202,6 +202,10 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         status.liveLogBytes = log.liveBytes
         status.memoryBytes = context.budget.usedByteCount
         status.problem = problem
+        if log.isFull {
+            status.fullHosts =
+                [id] + connections.sortedPeers.filter { $0.isReachable && $0.beat?.isStalled == true }.map(\.id)
+        }
         let readiness = inventory.take(found.lacking, mayRead: !elections.isOverloaded)
         status.missingCount = readiness.missingCount
         status.lack = readiness.lack ?? lackOfLinks

@@ -38,6 +38,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         /// Whether a write is not yet durable.
         var isBusy = false
         var passCount = 0
+        var isFull = false
     }
 
     /// The term of all records.
@@ -154,6 +155,9 @@ package final class SharedLog: Activated, @unchecked Sendable {
     /// A number that changes as writes become durable; nil if none waits.
     package var progress: Int? { queue.withLock { $0.isBusy ? $0.passCount : nil } }
 
+    /// Whether records wait for room on the disk.
+    package var isFull: Bool { queue.withLock { $0.isFull } }
+
     // MARK: Writing
 
     /// - Parameter completion: called on the owner's loop.
@@ -201,8 +205,11 @@ package final class SharedLog: Activated, @unchecked Sendable {
             cleaning.isUrgent = firstNeeded <= end
             wantsMore = clean()
         }
-        if unsynced.isEmpty {
-            queue.withLock { ($0.isBusy, $0.passCount) = (!$0.writes.isEmpty || !waiting.isEmpty, $0.passCount + 1) }
+        queue.withLock { queue in
+            queue.isFull = !unsynced.isEmpty && failure == nil
+            guard unsynced.isEmpty else { return }
+            queue.isBusy = !queue.writes.isEmpty || !waiting.isEmpty
+            queue.passCount += 1
         }
         if wantsMore || !waiting.isEmpty { wakeDisk() }
     }
