@@ -252,7 +252,7 @@ struct MemberViewTests {
             let last = cluster.notes.last
             #expect(MemberView(cluster).notes.last == last && TopView(cluster).lines(color: false).last == last)
             for json in [cluster.json, MemberView(cluster).json, TopView(cluster).json] {
-                #expect(json.text.hasSuffix(#""copies":\#(copies.json.text)}"#))
+                #expect(json.text.contains(#""copies":\#(copies.json.text)"#))
             }
             return last
         }

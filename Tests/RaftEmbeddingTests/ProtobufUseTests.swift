@@ -86,7 +86,9 @@ struct ProtobufUseTests {
         try mapped(RequestBackupTurnResponse(through: 1))
         try mapped(BackupStep(group: "g", marks: [1]))
         try mapped(KnownGroups(names: ["g"], hosts: [1]))
-        try mapped(DeliverRequest(batches: [], forwards: true))
+        try check(
+            "Shipment", encode: DeliverRequest(batches: [], forwards: true).encoded,
+            decode: DeliverRequest.init(decoding:))
         try check("MoveTicket", encode: { MoveTicket(number: 1).encoded }, decode: MoveTicket.init(decoding:))
         try check("MarksResponse", encode: { MarksResponse(marks: [1]).encoded }, decode: MarksResponse.init(decoding:))
         try check(
