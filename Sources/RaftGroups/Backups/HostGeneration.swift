@@ -57,6 +57,11 @@ package struct HostGeneration: Hashable, Sendable {
 
     /// Why this host has nothing to do with one of another generation.
     package func refusal(of other: UInt64, on host: NodeID) -> String {
+        if id == Self.awaitingDrill.id || other == Self.awaitingDrill.id {
+            let waiting = other == Self.awaitingDrill.id ? "host \(host)" : "this host"
+            return
+                "\(waiting) waits to join a drill; it needs --join-drill (joinsDrill), and a list with only hosts of the drill"
+        }
         if isDrill != Succession.isDrill(other) {
             return isDrill
                 ? "host \(host) is not of this drill; an empty host joins it only with --join-drill (joinsDrill)"
