@@ -80,6 +80,9 @@ struct StopRulesTests {
         #expect(obstacle([1, 4], group) == .tooFewZones(leftCount: 1))
         group.members[1].unreached = [4]
         #expect(obstacle([1], group) == .brokenLinks([BrokenLink(from: 2, to: 4)]))
+        group.members[1].unreached = []
+        group.members[3].unreached = [2]
+        #expect(obstacle([1], group) == .brokenLinks([BrokenLink(from: 4, to: 2)]))
     }
 
     @Test(
