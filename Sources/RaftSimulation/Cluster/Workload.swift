@@ -220,7 +220,11 @@ package final class Workload: @unchecked Sendable {
                 }
                 done(.success(nil))
             case .failure(let error):
-                if error.code == .outOfSpace, target.lifetime === lifetime, let termAsLeader,
+                // A leader with room also refuses for followers whose disks are full, or have just been.
+                let isForFollowers =
+                    error.isQuorumFull
+                    && nodes.contains { ($0.fileSystem.isLimited || $0.roomSince > 0) && !$0.hasHadRoom }
+                if error.code == .outOfSpace, !isForFollowers, target.lifetime === lifetime, let termAsLeader,
                     termAsLeader == target.termAsLeader, target.hasHadRoom
                 {
                     checker.fail(
