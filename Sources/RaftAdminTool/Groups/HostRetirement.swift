@@ -16,6 +16,7 @@ struct HostRetirement {
         let text = try await options.withAdmin(saysWaiting: false) { client, context in
             let table = try await GroupTable(client, context)
             let moves = try Self.moves(from: hosts, in: table)
+            try table.checkLinks(after: moves)
             for host in hosts { try await announce(host, in: table, client) }
             if table.lists.contains(where: \.placesGroups) {
                 try await awaitPlanner(client, context)
