@@ -1,36 +1,38 @@
 /// Makes a change in many groups, a few at a time. One group that fails does not hold up the others.
 enum EachGroup {
+    private struct Outcome {
+        let name: String
+        let text: String
+        var error: RaftClientError?
+    }
+
     private static let concurrentCount = 8
 
     /// Prints the progress on standard error, and returns the errors.
     ///
-    /// - Parameter change: returns what it has done.
-    static func run<Item: Sendable>(
-        _ items: [Item], name: (Item) -> String,
-        _ change: @escaping @Sendable (Item) async throws(RaftClientError) -> String
-    ) async -> [RaftClientError] {
-        await withTaskGroup(of: (Item, Result<String, RaftClientError>).self) { tasks in
-            var waiting = items[...]
+    /// - Parameter change: gets the position of a name, and returns what it has done. It is neither generic nor has a typed
+    ///   error, because with both the program that Swift 6.3 optimizes crashes.
+    static func run(_ names: [String], _ change: @escaping @Sendable @concurrent (Int) async throws -> String) async
+        -> [RaftClientError]
+    {
+        await withTaskGroup(of: Outcome.self) { tasks in
+            var waiting = names.indices[...]
             var doneCount = 0
             var errors: [RaftClientError] = []
             func beginNext() {
-                guard let item = waiting.popFirst() else { return }
+                guard let position = waiting.popFirst() else { return }
                 tasks.addTask {
-                    do throws(RaftClientError) {
-                        return (item, .success(try await change(item)))
-                    } catch { return (item, .failure(error)) }
+                    do { return Outcome(name: names[position], text: try await change(position)) } catch {
+                        let error = error as? RaftClientError ?? RaftClientError(.outcomeUnknown, "\(error)")
+                        return Outcome(name: names[position], text: error.message, error: error)
+                    }
                 }
             }
             for _ in 0..<concurrentCount { beginNext() }
-            while let (item, result) = await tasks.next() {
+            while let outcome = await tasks.next() {
                 doneCount += 1
-                let place = "\(doneCount) of \(items.count): \(name(item))"
-                switch result {
-                case .success(let done): Console.error("\(place): \(done)")
-                case .failure(let error):
-                    Console.error("\(place): \(error.message)")
-                    errors.append(error)
-                }
+                Console.error("\(doneCount) of \(names.count): \(outcome.name): \(outcome.text)")
+                if let error = outcome.error { errors.append(error) }
                 beginNext()
             }
             return errors

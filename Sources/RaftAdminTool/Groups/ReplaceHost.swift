@@ -90,7 +90,8 @@ struct ReplaceHost: AsyncParsableCommand {
         _ names: [(name: String, target: NodeID)], from source: NodeID, at endpoint: String,
         _ client: some ClusterAdministration, timeout: Duration
     ) async throws(Failure) {
-        let errors = await EachGroup.run(names, name: \.name) { move throws(RaftClientError) in
+        let errors = await EachGroup.run(names.map(\.name)) { position in
+            let move = names[position]
             try await client.change(.move(move.name, from: source, to: move.target), at: endpoint, timeout: timeout)
             return "moved"
         }

@@ -12,7 +12,8 @@ struct ServiceCopies {
         let client = try ClientOptions.client(context, .admin, timeout: options.timeout.duration)
         // Also those that show the number already, because their change may not be committed.
         let names = table.rows.map(\.replica.group).sorted()
-        let errors = await EachGroup.run(names, name: \.self) { [zoneCount, isForced] name throws(RaftClientError) in
+        let errors = await EachGroup.run(names) { [zoneCount, isForced] position in
+            let name = names[position]
             _ = try await AdminClient(client.router.router(of: name)).change(.durableZones(zoneCount), forced: isForced)
             return "changed"
         }

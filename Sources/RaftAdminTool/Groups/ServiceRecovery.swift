@@ -16,8 +16,9 @@ struct ServiceRecovery {
         let count = try await options.withAdmin(saysWaiting: false) { client, context in
             let table = try await GroupTable(client, context)
             let steps = try Self.steps(without: lost, in: table)
-            let errors = await EachGroup.run(steps, name: \.name) { step throws(RaftClientError) in
-                let host = try await Self.recover(step) { host throws(RaftClientError) in
+            let errors = await EachGroup.run(steps.map(\.name)) { position in
+                let step = steps[position]
+                let host = try await Self.recover(step) { host in
                     guard let endpoint = table.endpoint(of: host) else {
                         throw RaftClientError(.unavailable, "host \(host) did not answer")
                     }
@@ -64,16 +65,15 @@ struct ServiceRecovery {
 
     /// Returns the host that has recovered the group. Only a refusal leads to the next one: after any other error, the
     /// recovery may still happen, and two of them would make two groups.
-    static func recover(_ step: Step, at attempt: (NodeID) async throws(RaftClientError) -> Void)
-        async throws(RaftClientError) -> NodeID
+    static func recover(_ step: Step, at attempt: (NodeID) async throws -> Void)
+        async throws -> NodeID
     {
         var refusals: [String] = []
         for host in step.survivors {
             do {
                 try await attempt(host)
                 return host
-            } catch {
-                guard error.code == .refused else { throw error }
+            } catch let error as RaftClientError where error.code == .refused {
                 refusals.append(error.message)
             }
         }
