@@ -20,7 +20,8 @@ extension ActorGroup {
     mutating func receive(
         _ message: AddressedMessage, on route: MessageRoute, in context: inout ApplicationContext<Self>
     ) throws {
-        let (kind, id) = (try catalog.kind(named: message.receiver.kind), ActorID(message.receiver.id))
+        let kind = try catalog.kind(named: message.receiver.kind)
+        let id = ActorID(message.receiver.id)
         guard message.purpose != .returned else {
             return try tables[kind.position].undelivered(UndeliveredMessage(message), to: id, in: &context)
         }

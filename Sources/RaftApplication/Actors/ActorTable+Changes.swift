@@ -57,7 +57,8 @@ extension ActorTable {
         }
         let reply = body(&cell.state, &context)
         // With a second reference, the next change would copy all timers or messages.
-        (context.earlierDueTime, context.earlierMessages) = (nil, nil)
+        context.earlierDueTime = nil
+        context.earlierMessages = nil
         outer.random = context.random
         if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
         if context.isRemoved { remove(id) }

@@ -9,7 +9,8 @@ package struct DeliverRequest: Hashable, MappedMessage {
     package var forwards: Bool
 
     package init(batches: [MessageBatch], forwards: Bool = false) {
-        (self.batches, self.forwards) = (batches, forwards)
+        self.batches = batches
+        self.forwards = forwards
     }
 
     package static let format = MessageFormat(
