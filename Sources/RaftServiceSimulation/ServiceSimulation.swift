@@ -19,6 +19,7 @@ package struct ServiceSimulation {
 
     func run(_ episodes: [any Episode.Type]) throws -> SimulationReport {
         defer { world.end() }
+        if focus == .links { world.hostsRelayCalls = world.seed % 2 == 1 }
         if focus == .mistakes { world.program.mistake = world.pick(Mistake.allCases) }
         if let mistake = world.program.mistake { world.say("mistake: \(mistake)") }
         try SimulatedBank.$world.withValue(world) {

@@ -90,7 +90,7 @@ final class ServiceHost: @unchecked Sendable {
         let backups = HostBackupService(host, calls) { nodes[$0]?.batchReceiver }
         var forHosts = ServiceTable()
         forHosts.register(HostMethods.inGroup, clients.serveHost)
-        forHosts.register(HostMethods.relay, clients.serveRelayed)
+        if world.hostsRelayCalls { forHosts.register(HostMethods.relay, clients.serveRelayed) }
         for method in backups.methods { forHosts.register(method, backups.serve) }
         host.start(HostHooks(owner: nodes)) {}
         return Process(

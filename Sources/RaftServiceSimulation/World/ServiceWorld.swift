@@ -27,6 +27,8 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     var load = Load.none
     /// How many calls and answers in 100 meet each kind of fault.
     var mishaps = 0
+    /// Hosts of 0.5.0 do not, so during an upgrade only the detour takes messages across a broken link.
+    var hostsRelayCalls = true
     private(set) var hosts: [ServiceHost] = []
     /// One for each group.
     private(set) var clients: [BankClient] = []
