@@ -117,7 +117,9 @@ final class RevocationList: @unchecked Sendable {
 
     /// Whether this is a later list of the same authority, and valid. Lists for a part of its certificates renew none.
     func renews(_ other: RevocationList, now: Int64) -> Bool {
-        issuer == other.issuer && authorityKey == other.authorityKey && lastUpdate <= now
+        // Otherwise an outdated list would displace a valid one, and block the reload of all other files.
+        if nextUpdate ?? .max <= now, other.nextUpdate ?? .max > now { return false }
+        return issuer == other.issuer && authorityKey == other.authorityKey && lastUpdate <= now
             && isLater(than: other) && !isPartial && !other.isPartial
     }
 

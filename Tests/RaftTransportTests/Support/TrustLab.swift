@@ -37,8 +37,10 @@ struct TrustLab {
     }
 
     /// Writes a list of each of the three authorities.
-    func writeLists(revoking: [Forged] = [], notAfter: Int = 3600) throws {
-        let lists = try [root, platform, team].map { try Forge.list(of: $0, revoking: revoking, notAfter: notAfter) }
+    func writeLists(revoking: [Forged] = [], notBefore: Int = -1000, notAfter: Int = 3600) throws {
+        let lists = try [root, platform, team].map {
+            try Forge.list(of: $0, revoking: revoking, notBefore: notBefore, notAfter: notAfter)
+        }
         try write("crl", lists.joined())
     }
 

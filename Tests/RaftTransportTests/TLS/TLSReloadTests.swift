@@ -31,7 +31,7 @@ struct TLSReloadTests {
         switch bad {
         case _ where isDamaged: try lab.write(bad, "damaged")
         case "own.pem": try lab.install(lab.leaf("peer/1", by: lab.team))
-        case "crl": try lab.writeLists(revoking: [leaver], notAfter: -2)
+        case "crl": try lab.writeLists(revoking: [leaver], notBefore: -500, notAfter: -2)
         case "rules": try lab.write(bad, "authority-file=platform.pem issues=client")
         default: try lab.write(bad, stranger)
         }
