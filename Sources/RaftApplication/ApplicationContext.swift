@@ -31,6 +31,9 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// They follow from the entry's index and time, so they can be guessed. Put a secret into the command instead.
     public var random = RandomSource(seed: 0)
 
+    /// The version of the cluster when the entry was written. This library changes what an entry does only from a new
+    /// version on, so that old entries replay as before, and members of an older release reach the same state.
+    var clusterVersion = ClusterVersion.first
     private var time = LeaderTime(sinceEpoch: .zero)
     /// Set while an entry without a time is applied.
     var misuse: ContextMisuse?

@@ -35,6 +35,8 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
         configuration.environment.codesValues = true
+        // The rules for timers, keys and messages depend on it.
+        configuration.environment.wantedVersion = .newest
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
             switch command.content {
             case .bare, .command: nil

@@ -10,19 +10,18 @@ import Testing
 struct HostVersionTests {
     @Test("It rises only once all hosts can read it, also those outside the group")
     func hostOutside() throws {
-        let lab = try HostLab()
+        let lab = try HostLab { $0.environment.wantedVersion = .newest }
         let outsider = try #require(lab.world.host(5).host)
         outsider.context.connections.beat.version = .standbys
         try lab.create("a", on: 1, 2, 3)
         try lab.pass(seconds: 10)
         let nodes = try [1, 2, 3].map { try lab.node("a", on: $0) }
-        func versionAfterKey() throws -> ClusterVersion {
-            for node in nodes { try node.handle.admit(.idempotencyKey) }
+        func versionAfterWrite() throws -> ClusterVersion {
             try lab.write("a", at: 1)
             try lab.pass(seconds: 5)
             return nodes[0].status.clusterVersion
         }
-        #expect(try versionAfterKey() < .idempotencyKeys)
+        #expect(try versionAfterWrite() < .idempotencyKeys)
 
         let leader = try #require(nodes.first { $0.status.role == .leader })
         let refusal = #expect(throws: RaftError.self) {
@@ -34,6 +33,6 @@ struct HostVersionTests {
 
         outsider.context.connections.beat.version = .newest
         try lab.pass(seconds: 3)
-        #expect(try versionAfterKey() == .idempotencyKeys)
+        #expect(try versionAfterWrite() == .idempotencyKeys)
     }
 }

@@ -1,5 +1,3 @@
-internal import Synchronization
-
 /// Something in a command of this library that its older releases cannot read. A program's own commands have none, and use
 /// ``ReplicatedCommand/requiredVersion``.
 @_documentation(visibility: internal)
@@ -35,13 +33,4 @@ public struct CommandFeature: Hashable, Sendable {
             )
         }
     }
-}
-
-/// The highest cluster version that a command at this node has asked for. A leader raises the cluster to it.
-final class WantedVersion: Sendable {
-    private let number = Atomic(ClusterVersion.first.rawValue)
-
-    var version: ClusterVersion { ClusterVersion(rawValue: number.load(ordering: .relaxed)) }
-
-    func raise(to version: ClusterVersion) { _ = number.max(version.rawValue, ordering: .relaxed) }
 }

@@ -40,8 +40,8 @@ package struct NodeEnvironment: Sendable {
     package var isWitness = false
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?
-    /// Set by the node.
-    var wantedVersion: WantedVersion?
+    /// A leader raises the cluster to it as soon as all can read it, unless the version is held.
+    package var wantedVersion: ClusterVersion?
     /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
     package var codesValues = false
     /// Set for applications and witnesses.

@@ -64,7 +64,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         configuration.environment.replayCheck?.noteProgram(Machine.self, version: configuration.applicationVersion)
         configuration.environment.dataForm =
             configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
-        configuration.environment.wantedVersion = WantedVersion()
         try configuration.validate()
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)

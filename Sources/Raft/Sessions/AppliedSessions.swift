@@ -96,7 +96,8 @@ final class AppliedSessions<Machine: StateMachine> {
         table.keepsChanges = Machine.sessions == .kept
         var run = try SessionRun(entries, &table, isSupported: codec != nil)
         let batch = CommandBatch<Machine.Command>(
-            entries, applying: run.applying, failure: failedCommand, version: applicationVersion)
+            entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
+            clusterVersion: clusterVersion)
         // A state machine may ask for the changes several times, or never. The replies are stored exactly once.
         var changes: [SessionRecord]?
         try machine.apply(batch, into: &outputs) { outputs in

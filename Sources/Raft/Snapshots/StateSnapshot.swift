@@ -24,6 +24,8 @@ public struct SnapshotContents {
     /// Bytes that were read already and are returned next.
     private var held: [UInt8] = []
     var id: SnapshotID { reader.manifest.id }
+    /// The version of the cluster at the snapshot's last entry.
+    package var clusterVersion: ClusterVersion { reader.manifest.configuration.policy.version }
 
     /// - Parameters:
     ///   - reader: The snapshot to read.

@@ -472,7 +472,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 }
                 try machine.apply(
                     CommandBatch<Machine.Command>(
-                        entries, applying: [], failure: failedCommand, version: applicationVersion), into: &outputs)
+                        entries, applying: [], failure: failedCommand, version: applicationVersion,
+                        clusterVersion: clusterVersion), into: &outputs)
                 return nil
             }
         } catch let reason as RunPostponed {

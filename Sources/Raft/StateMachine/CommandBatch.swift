@@ -11,6 +11,8 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     @usableFromInline let failure: FailedCommand?
     /// The cluster's ``Configuration/applicationVersion`` before the run.
     package let applicationVersion: UInt32
+    /// The version of the cluster before the run.
+    package let clusterVersion: ClusterVersion
 
     /// Creates a run in which session commands are skipped. Only a node can apply those, because only it knows which
     /// ones were applied before.
@@ -19,7 +21,11 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     public init(_ entries: [EntryBatch]) { self.init(entries, applying: []) }
 
     /// - Parameter failure: Records the command at which the run threw an error.
-    init(_ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil, version: UInt32 = 0) {
+    init(
+        _ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil, version: UInt32 = 0,
+        clusterVersion: ClusterVersion = .first
+    ) {
+        self.clusterVersion = clusterVersion
         applicationVersion = version
         self.failure = failure
         precondition(!entries.isEmpty, "a run of committed entries has at least one")
@@ -32,9 +38,12 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     public var maximumCount: Int { entries.reduce(0) { $0 + $1.count } }
 
     /// The versions that the configurations in the run set, in order.
-    package var versionChanges: [(index: LogIndex, version: UInt32)] {
+    package var versionChanges: [VersionChange] {
         entries.flatMap(\.configurations).compactMap { entry in
-            (try? ClusterConfiguration(decoding: entry.payload)).map { (entry.id.index, $0.policy.applicationVersion) }
+            (try? ClusterConfiguration(decoding: entry.payload)).map {
+                VersionChange(
+                    index: entry.id.index, application: $0.policy.applicationVersion, cluster: $0.policy.version)
+            }
         }
     }
 
@@ -43,7 +52,8 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
 
     /// The same run, for another type that decodes the same bytes.
     package func decoded<Other>(as: Other.Type) -> CommandBatch<Other> {
-        CommandBatch<Other>(entries, applying: applying, failure: failure, version: applicationVersion)
+        CommandBatch<Other>(
+            entries, applying: applying, failure: failure, version: applicationVersion, clusterVersion: clusterVersion)
     }
 
     /// Calls `body` with the bytes of each command, in order.
@@ -84,6 +94,13 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
             }
         }
     }
+}
+
+/// The versions that are in force from an entry on.
+package struct VersionChange {
+    package let index: LogIndex
+    package let application: UInt32
+    package let cluster: ClusterVersion
 }
 
 extension EntryBatch {

@@ -37,7 +37,6 @@ final class NodeHandle: PeerReceiver, Sendable {
     /// Nil on a host, which decides that for all its replicas.
     private let joinsDrill: Bool?
     private let olderMembers: (@Sendable () -> Set<NodeID>)?
-    private let wantedVersion: WantedVersion?
     private let ownElectionTimeout: Duration
     let watchers = Watchers()
     /// Who is told of a member that runs a successor of this cluster.
@@ -51,7 +50,6 @@ final class NodeHandle: PeerReceiver, Sendable {
         self.forwards = forwards
         joinsDrill = settings.environment.share == nil ? settings.joinsDrill : nil
         olderMembers = settings.environment.olderMembers
-        wantedVersion = settings.environment.wantedVersion
         self.peers = peers
         ownElectionTimeout = settings.electionTimeout.lowerBound
         var hello = Hello(
@@ -403,7 +401,7 @@ extension NodeHandle {
 }
 
 extension NodeHandle {
-    /// Throws if a member could not read a command with this feature. Below the feature's version, it also asks for that.
+    /// Throws if a member could not read a command with this feature.
     func admit(_ feature: CommandFeature) throws(RaftError) {
         let configuration: ClusterConfiguration? = withStatus { status in
             // Only a leader hears of all members, so it decides about forwarded commands.
@@ -413,6 +411,5 @@ extension NodeHandle {
         guard let configuration else { return }
         let older = olderMembers?() ?? []
         if let refusal = feature.refusal(in: configuration, older: older) { throw refusal }
-        wantedVersion?.raise(to: feature.version)
     }
 }

@@ -49,17 +49,21 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     ) throws {
         var changes = batch.versionChanges[...]
         context.version = batch.applicationVersion
+        context.clusterVersion = batch.clusterVersion
         try batch.forEachCommand { entry, id in
             while let change = changes.first, change.index < id.index {
-                raiseVersion(to: changes.removeFirst().version, in: batch)
+                raiseVersions(changes.removeFirst(), in: batch)
             }
             outputs.append(try apply(entry, at: id, noting: batch.notePart))
         }
-        for change in changes { raiseVersion(to: change.version, in: batch) }
+        for change in changes { raiseVersions(change, in: batch) }
     }
 
     /// A cluster's version never falls, not even in a restore. So each migration runs once.
-    private mutating func raiseVersion(to version: UInt32, in batch: CommandBatch<HostedCommand<Machine.Command>>) {
+    private mutating func raiseVersions(_ change: VersionChange, in batch: CommandBatch<HostedCommand<Machine.Command>>)
+    {
+        context.clusterVersion = change.cluster
+        let version = change.application
         batch.notePart { .migration(to: version) }
         defer { batch.notePart(nil) }
         Machine.migrations.run(on: &application, after: context.version, through: version)
@@ -151,6 +155,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         context = ApplicationContext()
+        context.clusterVersion = contents.clusterVersion
         if messageApplier != nil, try DeliverySections.begins(&contents) {
             let progress = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
             context.messageStore = try MessageStore(progress, messages: DeliverySections.take(from: &contents)[...])

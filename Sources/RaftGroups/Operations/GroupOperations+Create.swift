@@ -35,13 +35,13 @@ extension GroupOperations {
         }
     }
 
-    /// A new group of actors begins with the service's version. Its first messages would otherwise be refused, or be treated
+    /// A new group of actors begins with the newest versions. Its first messages would otherwise be refused, or be treated
     /// as by the first release.
     private var firstPolicy: ClusterConfiguration.Policy {
-        guard settings.layout != nil, template.raisesClusterVersion, template.applicationVersion > 0 else {
-            return .init()
-        }
-        return .init(version: .places, applicationVersion: template.applicationVersion)
+        guard settings.layout != nil, template.raisesClusterVersion else { return .init() }
+        let allReadNewest = connections.peers.values.allSatisfy { $0.beat?.version ?? .first >= .newest }
+        guard allReadNewest || template.applicationVersion > 0 else { return .init() }
+        return .init(version: allReadNewest ? .newest : .places, applicationVersion: template.applicationVersion)
     }
 
     private func retry(_ attempt: Attempt, because obstacle: String) {

@@ -26,7 +26,7 @@ extension LeaderRules {
         if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
-        if let wanted = state.settings.environment.wantedVersion?.version, wanted > policy.version,
+        if let wanted = state.settings.environment.wantedVersion, wanted > policy.version,
             wanted <= common.cluster,
             state.settings.environment.share?.host(below: wanted) == nil
         {
@@ -42,7 +42,7 @@ extension LeaderRules {
         _ request: ConfigurationRequest, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) -> ConfigurationRequest {
         guard case .version(let asked, nil) = request else { return request }
-        // Scripts ask for a lower version to raise that of their program, and a key may have raised the cluster's meanwhile.
+        // Scripts ask for a lower version to raise that of their program, and the leader may have raised the cluster's meanwhile.
         let current = configuration.policy.version
         let version = current >= .idempotencyKeys && asked >= .places ? max(asked, current) : asked
         return .version(version, application: commonVersions(configuration, state)?.application)

@@ -107,13 +107,11 @@ struct LeaderRulesVersionsTests {
         #expect(ask(.zone(2, "b"), desk).error == nil && policy(desk)?.version == .places)
     }
 
-    @Test("A command's version is reached once every member can read it, unless the version is held")
+    @Test("The wanted version is reached once every member can read it, unless the version is held")
     func wanted() {
-        let wanted = WantedVersion()
-        wanted.raise(to: .idempotencyKeys)
         func version(beside third: ClusterVersion, raises: Bool = true) -> ClusterVersion? {
             let desk = leader([2: Self.new, 3: .init(cluster: third, application: 2)]) {
-                $0.environment.wantedVersion = wanted
+                $0.environment.wantedVersion = .idempotencyKeys
                 $0.raisesClusterVersion = raises
             }
             return policy(desk)?.version
