@@ -37,20 +37,27 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     private var time = LeaderTime(sinceEpoch: .zero)
     /// Set while an entry without a time is applied.
     var misuse: ContextMisuse?
-    var timers = TimerTable<Machine.Timer>()
+    var timers = TimerTable<Machine.Timer>(owner: Machine.actorHooks?.ownerOfTimer)
     var effects = PendingEffects<Machine.Effect>()
-    // Only actors use these three.
+    // Only actors use these four.
     var messageStore = MessageStore()
     var sender: ActorAddress?
     var keys = MessageKeys()
+    /// Set when an actor refuses a message. Whoever wants to know clears it first.
+    var isMessageRefused = false
     private var requestCount: UInt32 = 0
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
+    ///
+    /// A time that has passed counts as ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
         guard timers.heldCount == 0 || timers.dueTime(of: timer) != .trapped else { return }
-        timers.set(timer, at: time)
+        timers.set(timer, at: max(time, earliestDueTime))
     }
+
+    /// A timer that set itself for a past time again and again would stay the first one, and no other would fire.
+    var earliestDueTime: LeaderTime { clusterVersion >= .noPastTimers ? time : LeaderTime(nanoseconds: .min) }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }

@@ -84,11 +84,18 @@ struct TimerTests {
         #expect(LeaderTime(sinceEpoch: .seconds(1)) + longest == LeaderTime(nanoseconds: .max))
     }
 
-    @Test("Timers that are moved again and again take no more memory")
-    func memory() {
-        var table = TimerTable<Int>()
-        table.set(0, at: LeaderTime(nanoseconds: 0))
-        for time in 1...10_000 as ClosedRange<Int64> { table.set(1, at: LeaderTime(nanoseconds: time)) }
-        #expect(table.slotCount < 30 && table.records.map(\.due) == [0, 10_000])
+    @Test("A timer that sets itself for a past time again and again does not keep a later one from firing")
+    func past() throws {
+        func fired(in version: ClusterVersion) throws -> [String] {
+            var replica = LoneReplica(Reminders(), version: version)
+            try replica.apply(.spin(100))
+            try replica.apply(.set("other", after: .seconds(1)))
+            replica.time += .seconds(2)
+            for _ in 1...3 { try replica.upkeep() }
+            return replica.machine.application.fired
+        }
+        #expect(try fired(in: .noPastTimers) == ["spin", "other", "spin", "spin"])
+        // Older entries replay as they were applied.
+        #expect(try fired(in: .standbys) == ["spin", "spin", "spin"])
     }
 }

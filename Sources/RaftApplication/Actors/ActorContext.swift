@@ -15,7 +15,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     public internal(set) var caller: String?
     /// The actor that has sent the message or reply; nil if none has.
     public internal(set) var sender: ActorAddress?
-    /// Whether this message has created the actor. If you refuse it, ``remove()`` leaves nothing behind.
+    /// Whether this message has created the actor.
     public internal(set) var isNew = false
     /// Random numbers that are the same on every replica: see ``ApplicationContext/random``.
     public var random = RandomSource(seed: 0)
@@ -23,6 +23,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     public internal(set) var pendingEffectCount = 0
 
     // The group's context has the service in its type, which an actor does not know. So changes are collected here.
+    var earliestDueTime = LeaderTime(nanoseconds: .min)
     var earlierDueTime: ((Target.Timer) -> LeaderTime?)?
     private(set) var timers: [(timer: Target.Timer, due: LeaderTime?)] = []
     private(set) var effects: [Target.Effect] = []
@@ -30,11 +31,16 @@ public struct ActorContext<Target: ReplicatedActor> {
     private(set) var messages: [(message: AddressedMessage, fault: String?)] = []
     var earlierMessages: (outboxes: [Outbox], groupCount: Int)?
     private(set) var isRemoved = false
+    private(set) var isRefused = false
     /// Whether there are timers, effects or messages. Asking the arrays would look up their types.
     private(set) var hasRequests = false
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
-    public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) { change(timer, to: time) }
+    ///
+    /// A time that has passed counts as ``now``.
+    public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) {
+        change(timer, to: max(time, earliestDueTime))
+    }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Target.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
@@ -101,4 +107,21 @@ public struct ActorContext<Target: ReplicatedActor> {
     ///
     /// Its effects still run, and its messages arrive. Its timers never fire, but take memory until they are due: cancel distant ones.
     public mutating func remove() { isRemoved = true }
+
+    /// Refuses this message: it does not create the actor, and its idempotency key is not stored. The sender gets the reply
+    /// as usual, and can try again with the same key.
+    ///
+    /// ```swift
+    /// guard context.pendingEffectCount < 1000 else {
+    ///     context.refuse()
+    ///     return .busy
+    /// }
+    /// ```
+    ///
+    /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
+    /// that again. Outside a message's `apply` it does nothing. Below cluster version 5, the key is stored all the same.
+    public mutating func refuse() {
+        isRefused = true
+        if isNew { isRemoved = true }
+    }
 }

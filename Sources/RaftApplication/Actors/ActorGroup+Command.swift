@@ -49,14 +49,9 @@ extension ActorGroup {
         /// Why a group must not take it; nil if it is the actor's group.
         package func misrouting(to index: Int) -> String? { Service.misrouting(of: kind.name, id, to: index) }
 
-        /// Why a client's key is refused; nil if it is not.
-        package var keyFault: String? {
-            guard let key, key.seconds > Service.keySeconds else { return nil }
-            return
-                "the client wants its key kept for \(key.seconds) s, and keyLifetime is \(Service.keySeconds) s; update it"
-        }
-
         public func encode(into bytes: inout [UInt8]) {
+            // A host decodes a client's command and encodes it again, so the log gets the lifetime of the service.
+            let key = key.map { MessageKey(text: $0.text, seconds: Service.keySeconds) }
             Head.put(kind: kind.nameBytes, id: id, name: handler.nameBytes, key: key, into: &bytes)
             CodedValue.command(message, into: &bytes)
         }

@@ -99,7 +99,8 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
                     var bytes: [UInt8] = []
                     bytes.put(counted: Array(kind.name.utf8))
                     bytes.put(UInt64(page.count))
-                    try sink((bytes + page)[...])
+                    try sink(bytes[...])
+                    try sink(page[...])
                 }
             }
         }

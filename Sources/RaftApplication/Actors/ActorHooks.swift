@@ -5,6 +5,8 @@
 public struct ActorHooks<Machine: Application>: Sendable {
     let kinds: @Sendable () -> [any ReplicatedActor.Type]
     let timer: @Sendable (Machine.Timer) -> ActorValue
+    /// The birth of the timer's actor.
+    let ownerOfTimer: @Sendable (Machine.Timer) -> UInt64
     let effect: @Sendable (Machine.Effect) -> ActorValue
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
@@ -32,6 +34,7 @@ extension ActorGroup {
         ActorHooks(
             kinds: { Service.actors },
             timer: { ActorValue(kind: $0.kind, id: $0.id.text, value: $0.value) },
+            ownerOfTimer: { $0.birth },
             effect: { ActorValue(kind: $0.kind, id: $0.id, value: $0.value) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },

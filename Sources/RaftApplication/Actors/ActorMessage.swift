@@ -1,7 +1,7 @@
 /// A change to a ``ReplicatedActor``, with its parameters as properties. Implement one of the two forms of `apply`.
 ///
 /// `apply` runs on every replica and in every replay, so it must be deterministic. It cannot throw, because that would leave
-/// half a change: make a refusal one case of the reply.
+/// half a change: make a refusal one case of the reply, and see ``ActorContext/refuse()``.
 public protocol ActorMessage<Target>: Codable, Sendable {
     /// The actor that takes it.
     associatedtype Target: ReplicatedActor = PlainTarget

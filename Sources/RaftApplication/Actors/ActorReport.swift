@@ -55,9 +55,7 @@ extension ActorReport {
         agenda context: ApplicationContext<ActorGroup<Service>>, of kind: String, _ id: ActorID, birth: UInt64?,
         failures: [EffectID: DutyRules.Failure]
     ) {
-        let set = context.timers.records.filter {
-            $0.timer.birth == birth && $0.timer.kind == kind && $0.timer.id == id
-        }
+        let set = birth.map(context.timers.records(of:)) ?? []
         timers = (set.filter(\.isHeld) + set.filter { !$0.isHeld }).prefix(Self.maximumItemCount).map {
             Timer(
                 id: ShownValue($0.timer).id, value: $0.timer.value.shownText,

@@ -18,6 +18,8 @@ public protocol ActorService: SendableMetatype {
     /// The `Configuration.applicationVersion` of this release; 0 by default.
     static var version: UInt32 { get }
     /// How long a group remembers a caller's idempotency key and the reply to its message; 24 hours by default.
+    ///
+    /// The value of the host that takes the message counts, not that of the client's build.
     static var keyLifetime: Duration { get }
 
     /// Decides whether a client may make a call, before it enters the log. Runs on any thread, and must not block.

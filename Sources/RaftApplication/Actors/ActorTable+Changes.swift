@@ -50,6 +50,7 @@ extension ActorTable {
         var context = ActorContext<Target>()
         (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
         (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
+        context.earliestDueTime = outer.earliestDueTime
         if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
         (context.sender, context.isNew) = (outer.sender, cell.birth == outer.entry.index.rawValue)
         if outer.messageStore.waitingCount > 0 {
@@ -61,6 +62,7 @@ extension ActorTable {
         context.earlierMessages = nil
         outer.random = context.random
         if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
+        if context.isRefused { outer.isMessageRefused = true }
         if context.isRemoved { remove(id) }
         return reply
     }

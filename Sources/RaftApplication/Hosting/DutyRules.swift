@@ -101,7 +101,7 @@ struct DutyRules {
     ) -> LeaderTime? {
         let began = beganAt ?? now
         beganAt = began
-        guard let due = context.timers.nextDue, due < .trapped else { return nil }
+        guard let due = context.nextUpkeep else { return nil }
         guard isAhead else { return due }
         return min(due, context.now + min(max((now - began) / 8, .milliseconds(50)), .seconds(60)))
     }
@@ -215,5 +215,17 @@ struct DutyRules {
         guard !isApplied else { return }
         done += report
         proposesAfter = now + Self.pauses.lowerBound
+    }
+}
+
+extension ApplicationContext {
+    /// When an entry is needed to fire a timer or to forget keys; nil if none is.
+    fileprivate var nextUpkeep: LeaderTime? {
+        var due = timers.nextDue ?? .trapped
+        if clusterVersion >= .upkeepOfKeys, let expiry = keys.log.nextExpiry {
+            // Any client's message forgets them too. So a busy group needs no such entry, and an idle one only one a minute.
+            due = min(due, expiry + .seconds(60))
+        }
+        return due < .trapped ? due : nil
     }
 }

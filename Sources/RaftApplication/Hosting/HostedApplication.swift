@@ -57,6 +57,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             outputs.append(try apply(entry, at: id, noting: batch.notePart))
         }
         for change in changes { raiseVersions(change, in: batch) }
+        try context.timers.checkFault()
     }
 
     /// A cluster's version never falls, not even in a restore. So each migration runs once.
@@ -107,6 +108,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             context.effects.finish(done, of: Machine.self)
+            if context.clusterVersion >= .upkeepOfKeys { context.keys.forget(through: context.now) }
             // A timer that is set now waits for the next entry, so none can keep this one from ending.
             let mark = context.timers.mark
             for _ in 0..<Self.maximumTimersPerEntry {
@@ -121,54 +123,22 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     // MARK: Snapshots
 
-    /// A snapshot has this header, the length and the CBOR of an ``Agenda``, and then the application's own bytes.
-    private static var header: [UInt8] { Array("RAFTAPP1".utf8) }
-
-    private struct Agenda: Codable {
-        var time: Int64
-        var timers: [TimerTable<Machine.Timer>.Record]
-        var effects: [PendingEffects<Machine.Effect>.Record]
-    }
-
     public mutating func snapshot() throws -> StateSnapshot { try snapshot(for: .max) }
 
     public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
         let own = try application.snapshot(for: applicationVersion)
         if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
         defer { messageApplier?.onSnapshot(()) }
-        return StateSnapshot { [context] sink in
-            if !context.messageStore.isEmpty || !context.keys.isEmpty {
-                try sink(DeliverySections.header[...])
-                try DeliverySections.put(context.messageStore.progress.encoded, into: sink)
-                try DeliverySections.put(context.messageStore.encodedMessages, into: sink)
-                try DeliverySections.put(context.keys.encoded, into: sink)
-            }
-            let agenda = Agenda(
-                time: context.now.nanoseconds, timers: context.timers.records, effects: context.effects.records)
-            let bytes = try CodedValue.state(agenda)
-            var front = Self.header
-            front.put(UInt64(bytes.count))
-            try sink((front + bytes)[...])
+        return StateSnapshot { [context = ContextCopy(context)] sink in
+            try SavedContext.write(context, to: sink)
             try own.write(to: sink)
         }
     }
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
+        // Frees the old timers and keys before the new ones are read.
         context = ApplicationContext()
-        context.clusterVersion = contents.clusterVersion
-        if messageApplier != nil, try DeliverySections.begins(&contents) {
-            let progress = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
-            context.messageStore = try MessageStore(progress, messages: DeliverySections.take(from: &contents)[...])
-            context.keys = try MessageKeys(decoding: DeliverySections.take(from: &contents)[...])
-        }
-        if try contents.take(Self.header.count, keeping: true) == Self.header {
-            var front = ByteReader(
-                try contents.take(Self.header.count + 8).dropFirst(Self.header.count), of: "snapshot")
-            let agenda = try CodedValue.state(Agenda.self, from: contents.take(Int(clamping: front.take(UInt64.self))))
-            context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
-            context.timers = TimerTable(agenda.timers)
-            context.effects = PendingEffects(agenda.effects)
-        }
+        context = try SavedContext.read(from: &contents, through: last)
         try application.restore(&contents, through: last)
     }
 }
@@ -181,26 +151,9 @@ extension HostedApplication {
             forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue })
     }
 
-    /// The timers are sorted only when it is encoded, which may be on another thread.
-    private struct Whole: Encodable {
-        enum CodingKeys: CodingKey { case state, time, timers, effects, messages, keys }
-        let state: any Encodable
-        let context: ApplicationContext<Machine>
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.container(keyedBy: CodingKeys.self)
-            try container.encode(state, forKey: .state)
-            try container.encode(context.now.nanoseconds, forKey: .time)
-            try container.encode(context.timers.records, forKey: .timers)
-            try container.encode(context.effects.records, forKey: .effects)
-            if !context.messageStore.isEmpty { try container.encode(context.messageStore.digest, forKey: .messages) }
-            if !context.keys.isEmpty { try container.encode(context.keys.digest, forKey: .keys) }
-        }
-    }
-
     private var codedState: CodedState? {
         guard var state = CodedState.of(application) else { return nil }
-        state.value = Whole(state: state.value, context: context)
+        state.value = DigestedApplication(state: state.value, context: ContextCopy(context))
         state.include(TimerTable<Machine.Timer>.Record.self)
         state.include(PendingEffects<Machine.Effect>.Record.self)
         return state

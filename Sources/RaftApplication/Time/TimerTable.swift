@@ -1,69 +1,163 @@
-internal import HeapModule
+internal import Raft
+internal import RaftCodable
 
 /// The timers of an application, in the order of their times and then in the order in which they were set.
+///
+/// The ``queue`` holds them, and is all that snapshots and digests need. An index finds them by their values. Only the
+/// program's `==` can tell whether two timers are the same, so the index needs decoded timers. After a restore it is filled
+/// for one owner at a time, when one of that owner's timers is first used.
 struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
-    /// A timer as a snapshot holds it.
+    /// A timer with its time. Digests, and snapshots below cluster version 5, depend on the names of its properties.
     struct Record: Codable {
         var timer: Timer
         var due: Int64
 
         var isHeld: Bool { LeaderTime(nanoseconds: due).isHeld }
     }
-    private struct Slot: Comparable {
-        let due: LeaderTime
-        let number: UInt64
-        let timer: Timer
 
-        static func < (a: Slot, b: Slot) -> Bool { (a.due, a.number) < (b.due, b.number) }
-        static func == (a: Slot, b: Slot) -> Bool { a.number == b.number }
+    /// Invariant: each row of the queue is either in `places` or in `undecoded`.
+    private struct Index {
+        var places: [Timer: TimerRow.Place] = [:]
+        /// By owner.
+        var undecoded: [UInt64: [TimerRow.Place]] = [:]
     }
 
-    private var current: [Timer: (due: LeaderTime, number: UInt64)] = [:]
-    /// Also holds slots that were moved or cancelled, but never as its first.
-    private var queue = Heap<Slot>()
-    /// The number of the next slot.
+    /// An owner with more timers has them decoded during a restore, so that no command has to wait for it.
+    private static var maximumUndecodedCount: Int { 1000 }
+
+    private(set) var queue = TimerQueue()
+    /// The number of the next timer that is set.
     private(set) var mark: UInt64 = 0
+    /// Copies of the table share it until one of them changes. It has a lock because a lookup may fill it.
+    private var index = Locked(Index())
+    /// Why a saved timer could not be decoded.
+    private let fault = Locked<String?>(nil)
+    private let owner: (@Sendable (Timer) -> UInt64)?
 
+    /// - Parameter owner: Returns a number that equal timers share in every process. Without it, all have one owner.
+    init(owner: (@Sendable (Timer) -> UInt64)? = nil) { self.owner = owner }
+
+    // MARK: Reading
+
+    var count: Int { queue.count }
     /// The number of timers that wait for an operator.
-    private(set) var heldCount = 0
+    var heldCount: Int { queue.heldCount }
+    var nextDue: LeaderTime? { queue.first?.due }
 
-    init(_ records: [Record] = []) {
-        for record in records { set(record.timer, at: LeaderTime(nanoseconds: record.due)) }
+    /// An estimate of the memory: each timer's row and bytes, and its value there and in an index that is half full.
+    var byteCount: Int {
+        count * (2 * MemoryLayout<TimerRow>.stride + queue.meanSavedSize + 3 * MemoryLayout<Timer>.stride)
     }
 
-    var records: [Record] {
-        queue.unordered.filter(isCurrent).sorted().map { Record(timer: $0.timer, due: $0.due.nanoseconds) }
+    func dueTime(of timer: Timer) -> LeaderTime? {
+        decodeTimers(of: owner?(timer) ?? 0)
+        return index.withLock { $0.places[timer]?.due }
     }
 
-    var count: Int { current.count }
-    var slotCount: Int { queue.count }
-    var nextDue: LeaderTime? { queue.min?.due }
-    func dueTime(of timer: Timer) -> LeaderTime? { current[timer]?.due }
+    /// Decodes all timers that a snapshot has brought. Prefer one of the narrower forms.
+    var records: [Record] { records(in: queue.rows) }
+    var heldRecords: [Record] { records(in: queue.heldRows) }
+    func records(limit: Int) -> [Record] { records(in: queue.rows.prefix(limit)) }
+    func records(dueThrough time: LeaderTime) -> [Record] { records(in: queue.rows.prefix { $0.place.due <= time }) }
+    func records(of owner: UInt64) -> [Record] { records(in: queue.rows.filter { $0.owner == owner }) }
+
+    func records(in rows: some Sequence<TimerRow>) -> [Record] { rows.compactMap(record) }
+
+    // MARK: Changes
 
     mutating func set(_ timer: Timer, at due: LeaderTime) {
-        if current.updateValue((due, mark), forKey: timer)?.due.isHeld == true { heldCount -= 1 }
-        if due.isHeld { heldCount += 1 }
-        queue.insert(Slot(due: due, number: mark, timer: timer))
+        let owner = owner?(timer) ?? 0
+        let place = TimerRow.Place(due: due, number: mark)
         mark += 1
-        dropOldSlots()
+        prepareIndex(for: owner)
+        if let old = index.withLock({ $0.places.updateValue(place, forKey: timer) }) { queue.remove(at: old) }
+        queue.insert(TimerRow(timer, at: place, owner: owner))
     }
 
     mutating func cancel(_ timer: Timer) {
-        if current.removeValue(forKey: timer)?.due.isHeld == true { heldCount -= 1 }
-        dropOldSlots()
+        if let place = removeFromIndex(timer) { queue.remove(at: place) }
     }
 
     /// Removes the first timer, if it is due and was set before `mark` was read.
     mutating func takeDue(at now: LeaderTime, setBefore mark: UInt64) -> Timer? {
-        guard let first = queue.min, first.due <= now, first.number < mark else { return nil }
-        cancel(first.timer)
-        return first.timer
+        guard let first = queue.first, first.due <= now, first.number < mark else { return nil }
+        guard let timer = queue[first].flatMap(record)?.timer else { return nil }
+        _ = removeFromIndex(timer)
+        queue.remove(at: first)
+        return timer
     }
 
-    private func isCurrent(_ slot: Slot) -> Bool { current[slot.timer]?.number == slot.number }
-
-    private mutating func dropOldSlots() {
-        if queue.count > 2 * current.count + 16 { queue = Heap(queue.unordered.filter(isCurrent)) }
-        while let first = queue.min, !isCurrent(first) { queue.removeMin() }
+    private mutating func removeFromIndex(_ timer: Timer) -> TimerRow.Place? {
+        prepareIndex(for: owner?(timer) ?? 0)
+        return index.withLock { index in
+            defer { index.places.shrinkIfSparse() }
+            return index.places.removeValue(forKey: timer)
+        }
     }
+
+    /// Afterwards the index has all timers of the owner, and no copy of the table shares it.
+    private mutating func prepareIndex(for owner: UInt64) {
+        if !isKnownUniquelyReferenced(&index) { index = Locked(index.withLock { $0 }) }
+        decodeTimers(of: owner)
+    }
+
+    // MARK: Saved timers
+
+    mutating func add(_ records: [Record]) {
+        for record in records { set(record.timer, at: LeaderTime(nanoseconds: record.due)) }
+    }
+
+    /// Fills an empty table with the timers of a snapshot.
+    ///
+    /// - Parameter isOfThisProgram: Whether this build has written them. Otherwise each one is decoded now, which is the
+    ///   test of a new release, and the next snapshot encodes it again, in this release's form.
+    mutating func restore(_ saved: TimerQueue, isOfThisProgram: Bool) throws {
+        guard isOfThisProgram else {
+            for row in saved.rows { set(try row.timer(as: Timer.self), at: row.place.due) }
+            return
+        }
+        var undecoded: [UInt64: [TimerRow.Place]] = [:]
+        for row in saved.rows { undecoded[row.owner, default: []].append(row.place) }
+        queue = saved
+        mark = UInt64(saved.count)
+        index = Locked(Index(undecoded: undecoded))
+        for (owner, places) in undecoded where places.count > Self.maximumUndecodedCount { decodeTimers(of: owner) }
+        try checkFault()
+    }
+
+    /// The methods that a program calls cannot throw, so the replica asks here before it answers.
+    ///
+    /// - Throws: If `init(from:)` has failed for bytes that it has read before. This replica may then differ from the others.
+    func checkFault() throws(RaftError) {
+        guard let reason = fault.withLock({ $0 }) else { return }
+        throw RaftError(.corrupt, "a saved timer cannot be read: \(reason)")
+    }
+
+    private func decodeTimers(of owner: UInt64) {
+        index.withLock { index in
+            guard !index.undecoded.isEmpty, let places = index.undecoded.removeValue(forKey: owner) else { return }
+            index.undecoded.shrinkIfSparse()
+            for place in places {
+                if let timer = queue[place].flatMap(record)?.timer { index.places[timer] = place }
+            }
+        }
+    }
+
+    private func record(in row: TimerRow) -> Record? {
+        do { return try Record(row) } catch {
+            fault.withLock { $0 = CodedValue.reason(error) }
+            return nil
+        }
+    }
+}
+
+extension TimerTable.Record {
+    init(_ row: TimerRow) throws { self.init(timer: try row.timer(as: Timer.self), due: row.place.due.nanoseconds) }
+}
+
+extension ClusterVersion {
+    /// A timer that is set for a past time is due now.
+    static let noPastTimers = idempotencyKeys
+    /// Snapshots, digests and fingerprints take timers from their pages.
+    static let pagedTimers = idempotencyKeys
 }

@@ -706,7 +706,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "the rule for timers", in: "RaftApplication/Time/TimerTable", profile: .application),
         .init(
             "58.3", "snapshot-without-timers", "A restored member has no timers", from: "the rule for timers",
-            in: "RaftApplication/Hosting/HostedApplication", profile: .application),
+            in: "RaftApplication/Hosting/SavedContext", profile: .application),
         .init(
             "59.1", "time-goes-back", "An entry gets its leader's time even if that is earlier",
             from: "the rule for time", in: "RaftApplication/ApplicationContext", profile: .application),
@@ -718,7 +718,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "the rule for effects", in: "RaftApplication/Hosting/DutyRules", profile: .application),
         .init(
             "60.2", "snapshot-without-effects", "A restored member has no effects", from: "the rule for effects",
-            in: "RaftApplication/Hosting/HostedApplication", profile: .application),
+            in: "RaftApplication/Hosting/SavedContext", profile: .application),
         .init(
             "60.3", "effects-share-an-id", "All effects of an entry have one id", from: "the rule for effects",
             in: "RaftApplication/ApplicationContext", profile: .application),

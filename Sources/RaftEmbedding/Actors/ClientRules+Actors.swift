@@ -4,7 +4,7 @@ extension ClientRules {
         self.init()
         allowActors()
         refusalOfGroup = { layout.refusal(of: $0) }
-        check = { group, command in layout.index(of: group).flatMap(command.misrouting) ?? command.keyFault }
+        check = { group, command in layout.index(of: group).flatMap(command.misrouting) }
     }
 
     /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
@@ -20,7 +20,6 @@ extension ClientRules {
         }
         for kind in Service.actors { add(kind: kind) }
         allowCommands { $0.isAllowed(for: $1.uri) }
-        check = { $1.keyFault }
         remedyForUnknownQuery = "run a release that lists it in the actor's `queries`"
     }
 }

@@ -1,0 +1,24 @@
+internal import Raft
+
+/// The replicated parts of an ``ApplicationContext``, for a snapshot or a digest on another thread.
+///
+/// It lacks the indexes of timers and keys, which the replica would otherwise have to copy for its next change.
+struct ContextCopy<Machine: Application>: Sendable {
+    let clusterVersion: ClusterVersion
+    let time: LeaderTime
+    let timers: TimerQueue
+    let effects: PendingEffects<Machine.Effect>
+    let messageStore: MessageStore
+    let keys: KeyLog
+
+    init(_ context: ApplicationContext<Machine>) {
+        clusterVersion = context.clusterVersion
+        time = context.now
+        timers = context.timers.queue
+        effects = context.effects
+        messageStore = context.messageStore
+        keys = context.keys.log
+    }
+
+    func timerRecords() throws -> [TimerTable<Machine.Timer>.Record] { try timers.rows.map { try .init($0) } }
+}

@@ -1,0 +1,78 @@
+internal import Raft
+internal import RaftCodable
+
+/// What stands before the application's own bytes in a snapshot: see docs/reference/formats.md.
+///
+/// From cluster version 5 on, keys and timers have sections of their own, which consist of the bytes of their pages. Below it,
+/// they are encoded anew for each snapshot: keys after the messages, and timers in the agenda.
+enum SavedContext<Machine: Application> {
+    private struct Agenda: Codable {
+        var time: Int64
+        var timers: [TimerTable<Machine.Timer>.Record]
+        var effects: [PendingEffects<Machine.Effect>.Record]
+    }
+
+    static func write(_ context: ContextCopy<Machine>, to sink: StateSnapshot.Sink) throws {
+        let hasKeys = context.keys.count > 0
+        let writesNamedKeys = hasKeys && context.clusterVersion < .hashedKeys && context.keys.hasAllNames
+        if !context.messageStore.isEmpty || writesNamedKeys {
+            try sink(DeliverySections.header[...])
+            try DeliverySections.put(context.messageStore.progress.encoded, into: sink)
+            try DeliverySections.put(context.messageStore.encodedMessages, into: sink)
+            try DeliverySections.put(writesNamedKeys ? NamedKeys.encode(context.keys) : [], into: sink)
+        }
+        if hasKeys, !writesNamedKeys { try Section.keys.put(context.keys.encoded, into: sink) }
+
+        var agenda = Agenda(time: context.time.nanoseconds, timers: [], effects: context.effects.records)
+        if context.clusterVersion < .pagedTimers {
+            agenda.timers = try context.timerRecords()
+        } else if context.timers.count > 0 {
+            try Section.timers.put(context.timers.encoded(as: Machine.Timer.self), into: sink)
+        }
+        try Section.agenda.put([CodedValue.state(agenda)[...]], into: sink)
+    }
+
+    static func read(from contents: inout SnapshotContents, through last: LogID) throws -> ApplicationContext<Machine> {
+        var context = ApplicationContext<Machine>()
+        context.clusterVersion = contents.clusterVersion
+        if Machine.actorHooks != nil, try DeliverySections.begins(&contents) {
+            let progress = try DeliveryProgress(decoding: DeliverySections.take(from: &contents)[...])
+            context.messageStore = try MessageStore(progress, messages: DeliverySections.take(from: &contents)[...])
+            context.keys = try NamedKeys.decode(DeliverySections.take(from: &contents)[...])
+        }
+        if let bytes = try Section.keys.take(from: &contents) { try context.keys.restore(bytes[...]) }
+        if let bytes = try Section.timers.take(from: &contents) {
+            try context.timers.restore(TimerQueue(decoding: bytes[...]), isOfThisProgram: contents.isOfThisProgram)
+        }
+        if let bytes = try Section.agenda.take(from: &contents) {
+            let agenda = try CodedValue.state(Agenda.self, from: bytes)
+            context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
+            context.timers.add(agenda.timers)
+            context.effects = PendingEffects(agenda.effects)
+        }
+        return context
+    }
+}
+
+/// A header, a length of 64 bits, and so many bytes.
+private enum Section: String {
+    case keys = "RAFTKEY1"
+    case timers = "RAFTTIM1"
+    case agenda = "RAFTAPP1"
+
+    private var header: [UInt8] { Array(rawValue.utf8) }
+
+    func put(_ parts: [ArraySlice<UInt8>], into sink: StateSnapshot.Sink) throws {
+        var front = header
+        front.put(UInt64(parts.reduce(0) { $0 + $1.count }))
+        try sink(front[...])
+        for part in parts { try sink(part) }
+    }
+
+    /// Nil if something else comes next.
+    func take(from contents: inout SnapshotContents) throws -> [UInt8]? {
+        guard try contents.take(header.count, keeping: true) == header else { return nil }
+        _ = try contents.take(header.count)
+        return try DeliverySections.take(from: &contents)
+    }
+}

@@ -1,0 +1,41 @@
+internal import Raft
+
+/// An idempotency key and the reply to its message. It has the same bytes in memory and in a snapshot.
+struct KeyRecord {
+    /// The hash, the digest, the expiry and two lengths.
+    private static let headerSize = 40
+
+    let hash: KeyHash
+    /// Tells another message with the same key.
+    let messageDigest: UInt64
+    let expiry: LeaderTime
+    /// The caller, the actor and the key. Empty from cluster version 5 on; below it, snapshots need it for release 0.5.0.
+    let name: ArraySlice<UInt8>
+    let reply: ArraySlice<UInt8>
+
+    var hasName: Bool { !name.isEmpty }
+    var byteCount: Int { Self.headerSize + name.count + reply.count }
+    /// Its term in the digest of all keys. The reply is left out, because a later release may add to it.
+    var digest: UInt64 { hasName ? StableHash.fnv(name) : hash.low }
+
+    func encode(into bytes: inout [UInt8]) {
+        bytes.put(hash.low)
+        bytes.put(hash.high)
+        bytes.put(messageDigest)
+        bytes.put(expiry.nanoseconds)
+        bytes.put(UInt32(name.count))
+        bytes += name
+        bytes.put(UInt32(reply.count))
+        bytes += reply
+    }
+}
+
+extension KeyRecord {
+    init(from reader: inout ByteReader) throws(RaftError) {
+        hash = KeyHash(low: try reader.take(UInt64.self), high: try reader.take(UInt64.self))
+        messageDigest = try reader.take(UInt64.self)
+        expiry = LeaderTime(nanoseconds: try reader.take(Int64.self))
+        name = try reader.take(count: Int(try reader.take(UInt32.self)))
+        reply = try reader.take(count: Int(try reader.take(UInt32.self)))
+    }
+}

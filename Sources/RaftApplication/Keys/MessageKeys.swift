@@ -1,0 +1,60 @@
+internal import Raft
+
+/// The idempotency keys that a group remembers, with the replies to their messages.
+///
+/// Beyond its reply, a key takes 40 bytes in the ``log``, and 22 to 54 in the index. Snapshots and digests need only the log,
+/// so they never make the replica copy the index.
+struct MessageKeys: Sendable {
+    private(set) var log = KeyLog()
+    /// By the low half of the hash, which saves a third of the index.
+    private var positions: [UInt64: KeyLog.Position] = [:]
+    /// The keys whose low half was taken.
+    private var colliding: [KeyHash: KeyLog.Position] = [:]
+
+    var count: Int { log.count }
+    var isEmpty: Bool { count == 0 }
+    /// The memory of the keys and their replies. A dictionary has four slots for a capacity of three.
+    var byteCount: Int { log.byteCount + positions.capacity * 4 / 3 * 16 }
+
+    subscript(hash: KeyHash) -> KeyRecord? {
+        guard let position = colliding[hash] ?? positions[hash.low], let record = log[position] else { return nil }
+        return record.hash == hash ? record : nil
+    }
+
+    /// - Parameter record: Its hash must be new.
+    mutating func add(_ record: KeyRecord) {
+        let position = log.append(record)
+        if positions[record.hash.low] == nil {
+            positions[record.hash.low] = position
+        } else {
+            colliding[record.hash] = position
+        }
+    }
+
+    mutating func forget(through now: LeaderTime) {
+        while let hash = log.removeExpired(at: now) {
+            if colliding.removeValue(forKey: hash) == nil { positions[hash.low] = nil }
+        }
+        positions.shrinkIfSparse()
+    }
+
+    /// Adds the records of ``KeyLog/encoded``.
+    mutating func restore(_ bytes: ArraySlice<UInt8>) throws(RaftError) {
+        var reader = ByteReader(bytes, of: "saved idempotency keys")
+        while !reader.rest.isEmpty { try restore(KeyRecord(from: &reader)) }
+    }
+
+    mutating func restore(_ record: KeyRecord) throws(RaftError) {
+        guard self[record.hash] == nil else { throw RaftError(.corrupt, "saved idempotency keys: one is there twice") }
+        add(record)
+    }
+}
+
+extension ClusterVersion {
+    /// New keys are stored without their names, and compare messages by their values.
+    static let hashedKeys = idempotencyKeys
+    /// A message that is refused stores no key.
+    static let refusedMessages = idempotencyKeys
+    /// Entries for upkeep forget expired keys, as the messages of clients always do.
+    static let upkeepOfKeys = idempotencyKeys
+}

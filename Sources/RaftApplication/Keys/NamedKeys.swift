@@ -1,0 +1,38 @@
+internal import Raft
+
+/// The form that idempotency keys have in snapshots below cluster version 5, which release 0.5.0 reads and writes.
+enum NamedKeys {
+    /// - Parameter log: All its keys must have names.
+    static func encode(_ log: KeyLog) throws(RaftError) -> [UInt8] {
+        var records: [KeyRecord] = []
+        for page in log.encoded {
+            var reader = ByteReader(page, of: "idempotency keys")
+            while !reader.rest.isEmpty { records.append(try KeyRecord(from: &reader)) }
+        }
+        var bytes: [UInt8] = []
+        for record in records.sorted(by: { $0.name.lexicographicallyPrecedes($1.name) }) {
+            bytes.put(counted: Array(record.name))
+            bytes.put(record.messageDigest)
+            bytes.put(counted: Array(record.reply))
+            bytes.put(record.expiry.nanoseconds)
+        }
+        return bytes
+    }
+
+    static func decode(_ bytes: ArraySlice<UInt8>) throws(RaftError) -> MessageKeys {
+        var reader = ByteReader(bytes, of: "saved idempotency keys")
+        var records: [KeyRecord] = []
+        while !reader.rest.isEmpty {
+            let name = try reader.take(count: Int(try reader.take(UInt32.self)))
+            let digest = try reader.take(UInt64.self)
+            let reply = try reader.take(count: Int(try reader.take(UInt32.self)))
+            let expiry = LeaderTime(nanoseconds: try reader.take(Int64.self))
+            let hash = KeyHash(of: Array(name))
+            records.append(KeyRecord(hash: hash, messageDigest: digest, expiry: expiry, name: name, reply: reply))
+        }
+        var keys = MessageKeys()
+        // In any other order, they would not fill their pages.
+        for record in records.sorted(by: { $0.expiry < $1.expiry }) { try keys.restore(record) }
+        return keys
+    }
+}

@@ -1,0 +1,73 @@
+internal import Raft
+internal import RaftCodable
+
+/// One timer that is set, as a value, as the bytes of a snapshot, or as both.
+///
+/// Only its methods are generic, so that moving and searching rows needs no knowledge of the program's types.
+struct TimerRow: Sendable {
+    /// Timers fire in this order.
+    struct Place: Comparable {
+        let due: LeaderTime
+        /// Rises with each timer that is set. Replicas agree on the order of these numbers, but not on their values.
+        let number: UInt64
+
+        static func < (a: Place, b: Place) -> Bool { a.due == b.due ? a.number < b.number : a.due < b.due }
+    }
+
+    private final class Value<Timer: Sendable>: Sendable {
+        let timer: Timer
+        init(_ timer: Timer) { self.timer = timer }
+    }
+
+    /// The due time, the owner, the digest and the length.
+    static let headerSize = 28
+
+    let place: Place
+    /// See ``TimerTable/init(owner:)``.
+    let owner: UInt64
+    /// Nil for a timer from a snapshot.
+    private let value: (any AnyObject & Sendable)?
+    /// The digest of the value; nil until it is needed.
+    private(set) var digest: UInt64?
+    /// The row as a snapshot holds it; empty until one does.
+    var saved: ArraySlice<UInt8> = []
+
+    init(_ timer: some Sendable, at place: Place, owner: UInt64) {
+        self.place = place
+        self.owner = owner
+        value = Value(timer)
+    }
+
+    /// Reads a row of a snapshot without decoding its timer.
+    init(from reader: inout ByteReader, number: UInt64) throws(RaftError) {
+        let all = reader.rest
+        place = Place(due: LeaderTime(nanoseconds: try reader.take(Int64.self)), number: number)
+        owner = try reader.take(UInt64.self)
+        digest = try reader.take(UInt64.self)
+        value = nil
+        _ = try reader.take(count: Int(try reader.take(UInt32.self)))
+        saved = all[..<reader.rest.startIndex]
+    }
+
+    func timer<Timer: Codable & Sendable>(as _: Timer.Type) throws -> Timer {
+        if let value = value as? Value<Timer> { return value.timer }
+        return try CodedValue.state(Timer.self, in: saved.dropFirst(Self.headerSize))
+    }
+
+    /// Returns the digest of the value, and computes it the first time.
+    mutating func takeDigest(as type: (some Codable & Sendable).Type) throws -> UInt64 {
+        let known = try digest ?? CodedValue.digest(of: timer(as: type))
+        digest = known
+        return known
+    }
+
+    /// Fills in ``saved``, and checks that it can be read back.
+    mutating func encode(as type: (some Codable & Sendable).Type) throws {
+        var bytes: [UInt8] = []
+        bytes.put(place.due.nanoseconds)
+        bytes.put(owner)
+        bytes.put(try takeDigest(as: type))
+        bytes.put(counted: try CodedValue.state(timer(as: type)))
+        saved = bytes[...]
+    }
+}

@@ -1,0 +1,54 @@
+import Testing
+
+@testable import Raft
+@testable import RaftApplication
+
+/// An application that a test drives entry by entry, without a node.
+struct LoneReplica<Machine: Application> {
+    var machine: HostedApplication<Machine>
+    /// The time of the next entries.
+    var time = LeaderTime(sinceEpoch: .seconds(1000))
+    private var last = LogID(term: 1, index: 1)
+
+    init(_ application: Machine, version: ClusterVersion = .newest) {
+        machine = HostedApplication(application)
+        machine.context.clusterVersion = version
+    }
+
+    @discardableResult
+    mutating func apply(_ command: Machine.Command, as caller: String? = nil) throws -> Machine.Output {
+        try apply(content: .command(command, time, caller: caller)).output(for: caller)
+    }
+
+    mutating func upkeep() throws { _ = try apply(content: .upkeep(time, done: [])) }
+
+    private mutating func apply(content: HostedCommand<Machine.Command>.Content) throws -> HostedOutput<Machine.Output>
+    {
+        last = LogID(term: 1, index: last.index.next)
+        return try machine.apply(HostedCommand(content, requiredVersion: 0), at: last)
+    }
+
+    func digest() throws -> UInt64 {
+        let state = try #require(CodedState.of(machine))
+        return try CodedDigest(of: state.value).value
+    }
+
+    mutating func snapshot() throws -> [UInt8] {
+        var bytes: [UInt8] = []
+        try machine.snapshot().write { bytes += $0 }
+        return bytes
+    }
+
+    mutating func restore(_ bytes: [UInt8], isOfThisProgram: Bool = true) throws {
+        let configuration = try ClusterConfiguration(
+            voterSets: [[1]], members: [.init(id: 1, address: "a:1")],
+            policy: .init(version: machine.context.clusterVersion))
+        let manifest = SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 1), number: 1), last: last, configuration: configuration,
+            configurationID: .zero, bootstrap: 1, byteCount: UInt64(bytes.count),
+            checksum: SnapshotChecksum.of(bytes[...]), sessionBytes: 0)
+        var contents = SnapshotContents(SnapshotInMemory(manifest: manifest, bytes: bytes))
+        contents.isOfThisProgram = isOfThisProgram
+        try machine.restore(&contents, through: last)
+    }
+}
