@@ -8,6 +8,7 @@ enum ActorBenchmark {
 
           instructions [4096]       of a typed message and a Codable enum, through a host's client; needs valgrind and strip
           node-instructions [4096]  the same, proposed at the leader's replica, without routing and sessions
+          growth [20000]            a message and a snapshot beside N and ten times as many timers or keys, and beside watchers
           memory [250000]           the bytes of an idle actor, on one host with N actors
           messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
@@ -42,6 +43,7 @@ enum ActorBenchmark {
         case "instructions": try Instructions(site: site).compare(.message, with: .enumCase, count ?? 4096)
         case "node-instructions":
             try Instructions(site: site).compare(.messageAtNode, with: .enumCaseAtNode, count ?? 4096)
+        case "growth": try await Growth(path: site.path, count: count ?? 20_000).measure()
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
         case "messages": try await Messages(site: site).measure(messageCount: count ?? 10_000_000)
         case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
