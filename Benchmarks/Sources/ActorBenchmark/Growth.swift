@@ -67,9 +67,10 @@ struct Growth {
         defer { try? FileManager.default.removeItem(atPath: directory) }
         var logger = Logger(label: "raft")
         logger.logLevel = .error
+        let configure: @Sendable (inout Configuration) -> Void = { $0.snapshotPolicy = .manual }
         return try await withActorHost(
             Service.self, id: 1, directory: directory, listen: address, tls: tls, hosts: [1: address], bootstrap: true,
-            configure: { $0.snapshotPolicy = .manual }, logger: logger
+            configure: configure, logger: logger
         ) { host in
             try await host.untilReady()
             return try await withThrowingTaskGroup(of: Void.self) { watchers in

@@ -41,7 +41,13 @@ struct MessageKeys: Sendable {
     /// Adds the records of ``KeyLog/encoded``.
     mutating func restore(_ bytes: ArraySlice<UInt8>) throws(RaftError) {
         var reader = ByteReader(bytes, of: "saved idempotency keys")
-        while !reader.rest.isEmpty { try restore(KeyRecord(from: &reader)) }
+        while !reader.rest.isEmpty {
+            let record = try KeyRecord(from: &reader)
+            guard !record.hasName || record.hash == KeyHash(of: Array(record.name)) else {
+                throw RaftError(.corrupt, "saved idempotency keys: a name does not match its hash")
+            }
+            try restore(record)
+        }
     }
 
     mutating func restore(_ record: KeyRecord) throws(RaftError) {

@@ -105,6 +105,18 @@ enum ProgramTargets {
         return machine
     }
 
+    /// Has a key from before and one from after cluster version 5, and saves them and its timer in their own sections.
+    private static func machineWithKeys() throws -> Machine {
+        var machine = Machine(Group())
+        for version in [ClusterVersion.standbys, .hashedKeys] {
+            machine.context.clusterVersion = version
+            let command = try Group.Command(Shelf.Put(label: "x"), to: "a", key: "\(version)")
+            let entry = Entry(.command(command, LeaderTime(nanoseconds: 5), caller: "c"), requiredVersion: 0)
+            _ = try machine.apply(entry, at: LogID(term: 1, index: machine.context.entry.index.next))
+        }
+        return machine
+    }
+
     /// An entry is shown, replaced as a skipped one, and applied. The state after it must have a snapshot.
     private static let entry = Reader(try exampleEntries().map { written($0.encode) }) { input in
         _ = (ProgramEntry(input[...]), Entry.replacement(forSkipped: input, timers: []))
@@ -119,7 +131,7 @@ enum ProgramTargets {
         decode: { try HostedOutput<CodedOutput<Int>>(decoding: $0[...]) }, encode: { written($0.encode) })
 
     /// A restored state must also take entries.
-    private static let snapshot = Reader(try [bytes(of: exampleMachine())]) { input in
+    private static let snapshot = Reader(try [bytes(of: exampleMachine()), bytes(of: machineWithKeys())]) { input in
         var machine = try roundTrip("snapshot", input, restored, bytes)
         for entry in try exampleEntries() { _ = try machine.apply(entry, at: LogID(term: 2, index: 10)) }
     }
