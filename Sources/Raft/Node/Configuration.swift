@@ -122,9 +122,15 @@ public struct Configuration: Sendable {
     public var maximumSessions = 4096
     /// The most commands of one session with unacknowledged replies. Further commands are refused.
     public var maximumSessionReplies = 256
-    /// The most bytes of replies kept for one session. Above it, the replies with the lowest sequence numbers are
-    /// dropped. A session keeps the limits that the leader had when the session was registered.
+    /// The bytes of replies that each session may keep. Above this and ``maximumSharedReplyBytes`` together, its replies
+    /// with the lowest sequence numbers are dropped. A session keeps the limits that the leader had when it was registered.
     public var maximumSessionReplyBytes = 64 << 10
+    /// The bytes of replies that all sessions together may keep beyond their own ``maximumSessionReplyBytes``. Above it,
+    /// the leader ends the least recently used of the sessions that keep more than their own. Above a 64th of it, it ends
+    /// those of them that have been silent for 30 s.
+    ///
+    /// A program's nodes and hosts with a data directory begin with 256 MiB.
+    public var maximumSharedReplyBytes = 0
     /// Receives what this node does for traced commands. Nil for no tracing, which costs nothing.
     public var tracer: (any NodeTracer)?
     /// Whether the program's own ``ReadConsistency/local`` and ``ReadConsistency/atLeast(_:)`` reads fail with
@@ -232,7 +238,7 @@ public struct Configuration: Sendable {
         }
         for (name, value) in [
             ("maximumKeptEntries", maximumKeptEntries), ("maximumKeptBytes", maximumKeptBytes),
-            ("maximumHeldBytes", maximumHeldBytes),
+            ("maximumHeldBytes", maximumHeldBytes), ("maximumSharedReplyBytes", maximumSharedReplyBytes),
         ] where value < 0 {
             throw refuse("\(name) is \(value); it must be 0 (keep nothing) or more")
         }
@@ -249,6 +255,7 @@ public struct Configuration: Sendable {
         for (name, value) in [
             ("maximumSessions", maximumSessions), ("maximumSessionReplies", maximumSessionReplies),
             ("maximumSessionReplyBytes", maximumSessionReplyBytes),
+            ("maximumSharedReplyBytes", maximumSharedReplyBytes),
         ] where value > 1 << 30 {
             throw refuse("\(name) is \(value); at most \(1 << 30)")
         }

@@ -60,7 +60,7 @@ extension RaftNode {
 
     /// Like ``Sessions/list(completion:)``, for any type of output.
     package func listSessions(_ completion: @escaping @Sendable ([SessionSummary]) -> Void) {
-        applier.listSessions(completion)
+        applier.readSessions { completion($0.summaries) }
     }
 }
 

@@ -62,7 +62,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
 
         /// Lists the sessions that this node knows, ordered by id. The node may lag behind the leader.
         public func list(completion: @escaping @Sendable ([SessionSummary]) -> Void) {
-            node.applier.listSessions(completion)
+            node.applier.readSessions { completion($0.summaries) }
         }
 
         /// The owners of the sessions that this node has applied. A session never changes its owner.
@@ -104,6 +104,11 @@ extension RaftNode {
         _ = post(.close(session), options.forwarding, options.timeout, completion)
     }
 
+    /// Tells of each request whether it repeats a command that this node has applied. Such a command changes nothing.
+    package func findRepetitions(among requests: [SessionRequest?], completion: @escaping @Sendable ([Bool]) -> Void) {
+        applier.readSessions { table in completion(requests.map { $0.map(table.remembers) ?? false }) }
+    }
+
     fileprivate func post(
         _ order: SessionOperation, _ forwarding: Forwarding, _ timeout: Duration?,
         _ completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
@@ -124,6 +129,7 @@ extension SessionLimits {
         self.init(
             sessions: UInt32(clamping: settings.maximumSessions),
             replies: UInt32(clamping: settings.maximumSessionReplies),
-            replyBytes: UInt32(clamping: settings.maximumSessionReplyBytes), owner: owner)
+            replyBytes: UInt32(clamping: settings.maximumSessionReplyBytes + settings.maximumSharedReplyBytes),
+            owner: owner)
     }
 }

@@ -24,15 +24,10 @@ final class AppliedSessions<Machine: StateMachine> {
         var isStart: Bool
     }
 
-    /// A session's last activity, and when a sweep first saw it.
-    private struct Silence {
-        var lastActive: LogIndex
-        var since: Instant
-    }
-
     private(set) var table = SessionTable()
     private var origin = Origin(index: 0, isStart: true)
-    private var silences: [SessionID: Silence] = [:]
+    private var silences: [SessionID: SessionSilence] = [:]
+    private var budget: SharedReplyBudget
 
     /// Nil if the state machine has no sessions.
     private let codec: OutputCodec<Machine.Output>?
@@ -47,6 +42,7 @@ final class AppliedSessions<Machine: StateMachine> {
         codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
         self.published = published
         self.failedCommand = failedCommand
+        budget = SharedReplyBudget(settings)
         nodeID = settings.id
         isWitness = settings.environment.isWitness
         dataForm = settings.environment.dataForm
@@ -231,10 +227,9 @@ final class AppliedSessions<Machine: StateMachine> {
     func sweep(in applier: isolated some ApplierContext) {
         let now = applier.loop.now
         let timeout = applier.settings.sessionTimeout
-        var current: [SessionID: Silence] = [:]
+        var current: [SessionID: SessionSilence] = [:]
         for session in table.summaries {
-            var silence = Silence(lastActive: session.lastActive, since: now)
-            if let earlier = silences[session.id], earlier.lastActive == session.lastActive { silence = earlier }
+            let silence = SessionSilence(of: session, after: silences[session.id], now: now)
             current[session.id] = silence
             guard now - silence.since >= timeout else { continue }
             let order = SessionOperation.expire(session.id, unheardSince: session.lastActive)
@@ -242,6 +237,20 @@ final class AppliedSessions<Machine: StateMachine> {
             _ = applier.node.offer(.propose(proposal))
         }
         silences = current
+        if hasLargeReplies { limitReplies(in: applier) }
+    }
+
+    var hasLargeReplies: Bool { budget.needsCheck(replyBytes: table.replyBytes) }
+
+    /// Proposes to end the sessions that the ``SharedReplyBudget`` names. Has no effect unless this node leads the term
+    /// of its last applied entry.
+    func limitReplies(in applier: isolated some ApplierContext) {
+        let term = applier.lastAppliedID.term
+        for order in budget.endings(among: table.summaries, in: term, now: applier.loop.now) {
+            let proposal = Proposal(
+                kind: .session, payload: order.encoded, term: term, call: PendingSessionCall { _ in })
+            _ = applier.node.offer(.propose(proposal))
+        }
     }
 
     // MARK: Counts and simulation hooks

@@ -240,6 +240,12 @@ struct SessionTable: Sendable, Equatable {
 
     // MARK: Commands
 
+    func remembers(_ request: SessionRequest) -> Bool {
+        guard let session = sessions[request.session] else { return false }
+        let position = session.position(of: request.sequence)
+        return position < session.records.count && session.records[position].sequence == request.sequence
+    }
+
     mutating func decide(_ request: SessionRequest, at id: LogID) -> Decision {
         guard let place = place(of: request.session) else { return .refuse(.expired) }
         touch(request.session, place, request.lowestUnanswered, at: id.index)
@@ -308,7 +314,7 @@ enum SessionRefusal: Sendable, Equatable {
         case .dropped(let id):
             return RaftError(
                 .replyDropped,
-                "command \(request.sequence) of \(name) was applied by entry \(id), but its reply was too large to keep (maximumSessionReplyBytes). It is not applied again",
+                "command \(request.sequence) of \(name) was applied by entry \(id), but its reply was too large to keep (maximumSessionReplyBytes, maximumSharedReplyBytes). It is not applied again",
                 outcome: .unknown)
         }
     }

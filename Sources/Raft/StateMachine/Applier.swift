@@ -64,7 +64,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     @exclusivity(unchecked) private var outputs: [Machine.Output] = []
     @exclusivity(unchecked) private var traced: [TracedEntry] = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
-    private var waitingLists: [(index: LogIndex, done: @Sendable ([SessionSummary]) -> Void)] = []
+    private var waitingLists: [(index: LogIndex, done: @Sendable (SessionTable) -> Void)] = []
     /// Whether `delay` has been told that reads wait.
     private var isAwaited = false
     private var isLoading = false
@@ -145,8 +145,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
     nonisolated var sessionOwners: [SessionID: String] { publishedSessions.owners.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { publishedSessions.counts.withLock { $0 } }
-    nonisolated func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void) {
-        if !mailbox.post(.listSessions(done)) { done([]) }
+    nonisolated func readSessions(_ done: @escaping @Sendable (SessionTable) -> Void) {
+        if !mailbox.post(.readSessions(done)) { done(SessionTable()) }
     }
     nonisolated func sweepSessions() { mailbox.post(.sweepSessions) }
     nonisolated func digestState() { mailbox.post(.digestState) }
@@ -238,7 +238,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .restore(let manifest, let result, let generation):
                 if generation == installs { restore(manifest, result) }
             case .serve(let calls, let index): waitingReads.append((index, calls))
-            case .listSessions(let done): waitingLists.append((lastOrdered, done))
+            case .readSessions(let done): waitingLists.append((lastOrdered, done))
             case .continueApplying: hasPostedContinuation = false
             case .retryRun: isPaused = false
             case .digestState: if isOpen, isRunning { digester.digest(in: self) }
@@ -503,6 +503,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         WakeupBatch.begin()
         if let run { sessions.resume(calls, entries, run, outputs: outputs) } else { resume(calls, entries) }
         calls.last?.call.endRun()
+        if sessions.hasLargeReplies { sessions.limitReplies(in: self) }
     }
 
     @inline(never)
@@ -532,7 +533,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if !waitingLists.isEmpty {
             let due = waitingLists.filter { failure != nil || isClosed || $0.index <= lastApplied }
             waitingLists.removeAll { failure != nil || isClosed || $0.index <= lastApplied }
-            for (_, done) in due { done(sessions.table.summaries) }
+            for (_, done) in due { done(sessions.table) }
         }
         guard !waitingReads.isEmpty else { return }
         var later: [(index: LogIndex, calls: [PendingCall])] = []
@@ -608,7 +609,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .apply(let run): failCallers(of: run)
             case .serve(let calls, _): for call in calls { call.fail(stopped) }
             case .build(let id): node.post(.snapshotFailed(id, stopped))
-            case .listSessions(let done): done([])
+            case .readSessions(let done): done(SessionTable())
             case .open(_, let done): done(.failure(stopped))
             case .close(let done): done(nil)
             case .loaded, .install, .restore, .sweepSessions, .digestState, .continueApplying, .retryRun: break

@@ -35,8 +35,8 @@ protocol ApplierProtocol: AnyObject, Sendable {
     /// The number of sessions, and counts of what happened to their commands.
     var sessionCounts: SessionCounts { get }
     var sessionOwners: [SessionID: String] { get }
-    /// Lists the sessions once every run received so far is applied. `done` is called on the Applier's loop.
-    func listSessions(_ done: @escaping @Sendable ([SessionSummary]) -> Void)
+    /// Shows the sessions once every run received so far is applied. `done` is called on the Applier's loop.
+    func readSessions(_ done: @escaping @Sendable (SessionTable) -> Void)
     /// Proposes to end the sessions that have been silent for too long.
     func sweepSessions()
     /// Takes a digest of the current state. The node receives `.digested` if the state machine has digests.
@@ -91,7 +91,7 @@ enum ApplierMessage: Sendable {
     indirect case install(SnapshotManifest)
     indirect case restore(SnapshotManifest, Result<any SnapshotReader, RaftError>, installs: Int)
     case serve([PendingCall], at: LogIndex)
-    case listSessions(@Sendable ([SessionSummary]) -> Void)
+    case readSessions(@Sendable (SessionTable) -> Void)
     case sweepSessions
     case digestState
     case continueApplying

@@ -1,6 +1,6 @@
 /// The results of batches that did not fit into one response, until their clients ask for them.
 ///
-/// A command cannot be asked again instead: its session keeps only small replies.
+/// A command cannot be asked again instead: its session need not have kept the reply.
 final class KeptResults: Sendable {
     /// Counts as answers of the caller's connection for as long as it exists.
     final class Rest: @unchecked Sendable {

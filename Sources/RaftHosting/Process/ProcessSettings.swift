@@ -41,7 +41,12 @@ package struct ProcessSettings: Sendable {
     package var backup: BackupSettings?
     package var keyValue = KeyValueSettings()
 
-    package init(_ kind: NodeStart.Starter, _ node: Configuration) { (self.kind, self.node) = (kind, node) }
+    package init(_ kind: NodeStart.Starter, _ node: Configuration) {
+        self.kind = kind
+        self.node = node
+        // The users of a server must not be able to end each other's sessions, so they share nothing.
+        if kind != .server { self.node.maximumSharedReplyBytes = 256 << 20 }
+    }
 
     package mutating func adopt(_ options: some ServingOptions) {
         (metrics, health, audit, backup) = (options.metrics, options.health, options.audit, options.backup)
