@@ -35,6 +35,9 @@ public struct RaftClientOptions: Sendable {
     /// amount that the node sends ahead.
     package var watchReportBytes = Self.usualReportBytes
     package static let usualReportBytes: UInt64 = 64 << 10
+    /// Whether an attempt stays open after ``readAttemptTimeout``, while other nodes are asked. For calls that run a
+    /// program's code, which may take any time.
+    package var keepsAttemptsOpen = false
     /// Limits all calls together.
     package var budget: TimeBudget?
     public init() {}

@@ -107,6 +107,7 @@ extension CallRouter {
         (options.timeout, options.reloadsCertificates) = (timeout, true)
         // A large state takes its time, and each attempt is audited.
         options.readAttemptTimeout = max(options.readAttemptTimeout, timeout / 2)
+        options.keepsAttemptsOpen = true
         self.init(endpoints: endpoints, tls: tls, options: options)
     }
 }

@@ -40,6 +40,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
             options.timeout, options.usesSessions, options.spreadsReads
         )
         all.reloadsCertificates = true
+        all.keepsAttemptsOpen = true
         self.init { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
     }
 

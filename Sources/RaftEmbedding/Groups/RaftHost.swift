@@ -18,6 +18,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         undeclaredMethods = { [weak server] in server?.shared.undeclaredMethods }
         var options = RaftClientOptions()
         (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
+        options.keepsAttemptsOpen = true
         let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))
         client = ClusterClient { [options] in CallRouter(endpoint: endpoint, connector: connector, options: options) }
     }

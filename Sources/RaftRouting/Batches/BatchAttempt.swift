@@ -4,7 +4,19 @@ internal import RaftTransport
 /// The first attempt of the calls in a batch, at the node that usually serves them.
 ///
 /// A batch is never repeated. Each call that fails continues in its own task, with its own deadline and session number.
+/// So do the calls of a batch that is overdue, and they still get its results: see ``OpenAttempts``.
 final class BatchAttempt: Sendable {
+    private struct Progress {
+        /// How many calls have their outcome.
+        var settledCount = 0
+        /// One for each call, once the batch is overdue.
+        var lateAnswers: [OpenAttempts.Answer]?
+    }
+
+    /// A batch cannot be cancelled, so it must free its place on the connection by itself. Its calls go on after that.
+    private static let longestOverdue = Duration.seconds(60)
+
+    private let progress = Locked(Progress())
     private let router: CallRouter
     private let lane: Lane
     private let batch: Lane.Rules.Batch
@@ -25,6 +37,7 @@ final class BatchAttempt: Sendable {
             return send(lane.rules.withLock { $0.end(batch.number, .failed, now: now) }, of: lane, router)
         }
         let (method, request) = attempt.request
+        if attempt.endTime > attempt.dueTime { lane.timer.add(attempt, of: router) }
         attempt.call(method, request, from: 0, now: now)
     }
 
@@ -40,6 +53,12 @@ final class BatchAttempt: Sendable {
         guard isRead || !numbers.isEmpty else { return nil }
         calls = isRead ? batch.calls[...] : batch.calls[..<numbers.count]
         (self.router, self.lane, self.batch, self.place, self.channel) = (router, lane, batch, place, channel)
+    }
+
+    var dueTime: Duration { batch.deadline }
+
+    private var endTime: Duration {
+        router.options.keepsAttemptsOpen ? min(batch.lastDeadline, dueTime + Self.longestOverdue) : dueTime
     }
 
     /// A single call takes the method that every release has.
@@ -73,7 +92,7 @@ final class BatchAttempt: Sendable {
 
     /// - Parameter first: the first call that has no result yet.
     private func call(_ method: Method, _ request: [UInt8], from first: Int, now: Duration) {
-        let timeout = max(batch.deadline - now, .milliseconds(1))
+        let timeout = max(endTime - now, .milliseconds(1))
         channel.call(method, request, timeout: timeout, endsInDoubt: router.endpoints.count > 1) {
             [self] answer in
             do throws(RPCStatus) {
@@ -124,8 +143,47 @@ final class BatchAttempt: Sendable {
         return .failed(attempt, numbers.isEmpty ? nil : numbers[position])
     }
 
-    /// The tasks continue last, so that their next calls find the numbers free and the lane idle.
+    /// Lets the calls that have no outcome yet ask other nodes, too.
+    func becomeOverdue() {
+        let answers = calls.map { _ in OpenAttempts.Answer(on: router.executor) }
+        let first = progress.withLock { progress in
+            progress.lateAnswers = answers
+            return progress.settledCount
+        }
+        guard first < calls.count else { return }
+        let outcomes = (first..<calls.count).map { position in
+            let attempt = CallRouter.FailedAttempt(
+                overdueAt: place.endpoint, begun: calls[position].begun, lateAnswer: answers[position])
+            return Lane.Outcome.failed(attempt, numbers.isEmpty ? nil : numbers[position])
+        }
+        resume(outcomes, from: first, end: .failed)
+    }
+
     private func settle(_ outcomes: [Lane.Outcome], from first: Int, end: Lane.Rules.End?) {
+        if end != nil { lane.timer.remove(self) }
+        let lateAnswers = progress.withLock { progress in
+            progress.settledCount = first + outcomes.count
+            return progress.lateAnswers
+        }
+        guard let lateAnswers else { return resume(outcomes, from: first, end: end) }
+        for (answer, outcome) in zip(lateAnswers[first...], outcomes) {
+            switch outcome {
+            case .answered(let bytes): answer.end(.success(singleResponse(with: bytes)))
+            case .failed(let attempt, _): answer.end(.failure(attempt.status))
+            case .alone, .cancelled:
+                answer.end(.failure(RPCStatus(.unavailable, "the batch was refused", wasSent: false)))
+            }
+        }
+    }
+
+    /// A result as a call that goes on alone expects it. No caller of a lane uses the index.
+    private func singleResponse(with result: [UInt8]) -> [UInt8] {
+        lane.consistency == nil
+            ? ProposeResponse(output: result).encoded() : AskResponse(answer: result, index: 0).encoded()
+    }
+
+    /// The tasks continue last, so that their next calls find the numbers free and the lane idle.
+    private func resume(_ outcomes: [Lane.Outcome], from first: Int, end: Lane.Rules.End?) {
         let tasks = lane.takeTasks(of: calls[first..<first + outcomes.count])
         if !numbers.isEmpty {
             let finished = outcomes.indices.lazy.filter {

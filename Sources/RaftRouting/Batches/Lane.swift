@@ -40,6 +40,7 @@ final class Lane: Sendable {
     /// Nil for commands.
     let consistency: ReadConsistency?
     let rules: Locked<Rules>
+    let timer = BatchTimer()
 
     init(_ consistency: ReadConsistency?, attemptTimeout: Duration) {
         self.consistency = consistency

@@ -3,13 +3,15 @@
 /// While few calls are on their way, the next one leaves at once. Otherwise it waits until a batch ends, or the waiting
 /// calls fill one. A call that does not fit leaves alone, and the lane does not wait for it.
 ///
-/// Invariant: no call waits, here or for its batch, beyond its deadline. So a lane needs no timer.
+/// Invariant: no call waits, here or for its batch, beyond its deadline. So only batches need a timer.
 struct LaneRules<Call: Sendable> {
     struct Batch {
         let number: Int
         let calls: [Call]
-        /// When its attempt must end.
+        /// When its calls must go on without it.
         let deadline: Duration
+        /// Until when any of them can use its answer.
+        let lastDeadline: Duration
     }
 
     /// The calls that leave the lane now.
@@ -98,7 +100,8 @@ struct LaneRules<Call: Sendable> {
         lastNumber += 1
         sent.append((lastNumber, calls.count, deadline))
         sentCount += calls.count
-        return Departure(batch: Batch(number: lastNumber, calls: calls, deadline: deadline), alone: alone)
+        return Departure(
+            batch: Batch(number: lastNumber, calls: calls, deadline: deadline, lastDeadline: latest), alone: alone)
     }
 
     private mutating func clear() {

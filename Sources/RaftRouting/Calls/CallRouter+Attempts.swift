@@ -5,17 +5,27 @@ package import RaftTransport
 // others.
 
 extension CallRouter {
-    /// A failed first attempt.
+    /// An attempt that has failed, or is overdue.
     package struct FailedAttempt: Sendable {
         let endpoint: String
         let status: RPCStatus
         /// When the whole call began.
         let begun: Duration
+        /// Whether it is still open, so that its status says nothing about its effect.
+        var isOverdue = false
+        /// Where the answer to an overdue batch will arrive.
+        var lateAnswer: OpenAttempts.Answer?
 
         package init(endpoint: String, status: RPCStatus, begun: Duration) {
             self.endpoint = endpoint
             self.status = status
             self.begun = begun
+        }
+
+        init(overdueAt endpoint: String, begun: Duration, lateAnswer: OpenAttempts.Answer? = nil) {
+            self.init(endpoint: endpoint, status: OpenAttempts.overdueStatus, begun: begun)
+            isOverdue = true
+            self.lateAnswer = lateAnswer
         }
     }
 
@@ -70,26 +80,36 @@ extension CallRouter {
         let timeout = timeout ?? options.timeout
         let begun = failed?.begun ?? clock.now
         let deadline = begun + withinBudget(timeout)
-        // Without the modifier, Swift 6.2 runs a local function on the global executor.
-        nonisolated(nonsending) func attempt(_ place: NodeFinder.Place, now: Duration) async throws(RPCStatus) {
-            let isRepeatable = isRead || isExactlyOnce
-            let left = deadline - now
+        let isRepeatable = isRead || isExactlyOnce
+        let open = isRepeatable ? openAttempts(of: method) : nil
+        defer { open?.cancelAll() }
+        if let failed, let answer = failed.lateAnswer { open?.add(answer, at: failed.endpoint) }
+
+        // Returns nil once the answer is taken. Without the modifier, Swift 6.2 runs a local function on the global executor.
+        nonisolated(nonsending) func attempt(_ place: NodeFinder.Place, now: Duration) async -> FailedAttempt? {
             let request = place.forwards ? ClientMethods.forwarding(request) : request
-            let bytes = try await place.channel.call(
-                method, span.map { TraceField.adding($0.context, to: request) } ?? request,
-                timeout: isRepeatable ? min(left, attemptTimeout(of: method)) : left,
-                endsInDoubt: isRepeatable && endpoints.count > 1 && request.count <= Self.maximumBytesToRepeatEarly)
-            note(place, served: method, isRead: isRead)
-            try take(bytes)
+            let traced = span.map { TraceField.adding($0.context, to: request) } ?? request
+            switch await send(
+                method, traced, to: place, isRepeatable: isRepeatable, within: deadline - now, among: open)
+            {
+            case .overdue: return FailedAttempt(overdueAt: place.endpoint, begun: begun)
+            case .failed(let status, let endpoint):
+                return FailedAttempt(endpoint: endpoint, status: status, begun: begun)
+            case .answered(let bytes, let endpoint):
+                if endpoint == place.endpoint { note(place, served: method, isRead: isRead) }
+                do throws(RPCStatus) { try take(bytes) } catch {
+                    return FailedAttempt(endpoint: endpoint, status: error, begun: begun)
+                }
+                return nil
+            }
         }
 
         var failed = failed
         if failed == nil, timeout > .zero,
             let place = usualPlace(for: method, isRead: isRead, needsLeader: needsLeader, first: first, now: begun)
         {
-            do throws(RPCStatus) { return try await attempt(place, now: begun) } catch {
-                failed = FailedAttempt(endpoint: place.endpoint, status: error, begun: begun)
-            }
+            failed = await attempt(place, now: begun)
+            if failed == nil { return }
         }
 
         let finder = NodeFinder(
@@ -99,20 +119,19 @@ extension CallRouter {
         var mayHaveHappened = false
         do throws(RaftClientError) {
             while true {
-                let (endpoint, status): (String, RPCStatus)
-                if let made = failed.take() {
-                    (endpoint, status) = (made.endpoint, made.status)
-                } else {
+                if failed == nil {
                     let place = try await finder.next()
-                    do throws(RPCStatus) { return try await attempt(place, now: clock.now) } catch {
-                        (endpoint, status) = (place.endpoint, error)
-                    }
+                    failed = await attempt(place, now: clock.now)
                 }
-                if isExactlyOnce, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
+                guard let made = failed.take() else { return }
+                let status = made.status
+                if isExactlyOnce, !made.isOverdue, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
                 if let session, CallPolicy.endsSession(status) { sessions?.forget(session.session) }
-                try await finder.failed(status, at: endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
+                try await finder.failed(status, at: made.endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
             }
         } catch {
+            if let bytes = open?.lateAnswer, (try? take(bytes)) != nil { return }
+            if isExactlyOnce, open?.mayHaveHappened == true { mayHaveHappened = true }
             let text =
                 error.code == .unavailable && clock.now >= deadline
                 ? "no node served the call within \(timeout): \(error.message)" : error.message
@@ -121,6 +140,31 @@ extension CallRouter {
                 .outcomeUnknown,
                 "\(text); an earlier attempt may have been applied, or may still be: check before repeating it",
                 reason: error.reason)
+        }
+    }
+
+    /// Makes one attempt.
+    private func send(
+        _ method: Method, _ request: [UInt8], to place: NodeFinder.Place, isRepeatable: Bool, within left: Duration,
+        among open: OpenAttempts?
+    ) async -> OpenAttempts.Outcome {
+        let endsInDoubt = isRepeatable && endpoints.count > 1 && request.count <= Self.maximumBytesToRepeatEarly
+        if let open {
+            return await open.ask(place.endpoint, within: left) { timeout in
+                do throws(RPCStatus) {
+                    return .success(
+                        try await place.channel.call(method, request, timeout: timeout, endsInDoubt: endsInDoubt))
+                } catch {
+                    return .failure(error)
+                }
+            }
+        }
+        let timeout = isRepeatable ? min(left, attemptTimeout(of: method)) : left
+        do throws(RPCStatus) {
+            let bytes = try await place.channel.call(method, request, timeout: timeout, endsInDoubt: endsInDoubt)
+            return .answered(bytes, by: place.endpoint)
+        } catch {
+            return .failed(error, at: place.endpoint)
         }
     }
 

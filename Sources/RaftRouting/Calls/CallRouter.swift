@@ -144,7 +144,16 @@ package final class CallRouter: Sendable {
 
     /// The timeout of one attempt of a call that is safe to repeat.
     func attemptTimeout(of method: Method) -> Duration {
-        let waits = method.id == ClientMethods.awaitChange.id && method.purpose == .client
-        return waits ? options.readAttemptTimeout + ClientMethods.longestPoll : options.readAttemptTimeout
+        isPoll(method) ? options.readAttemptTimeout + ClientMethods.longestPoll : options.readAttemptTimeout
+    }
+
+    /// For a call that is safe to repeat. Nil if its attempts end at their timeout; the node ends those of a poll itself.
+    func openAttempts(of method: Method) -> OpenAttempts? {
+        guard options.keepsAttemptsOpen, !isPoll(method) else { return nil }
+        return OpenAttempts(patience: options.readAttemptTimeout, clock: clock, executor: executor)
+    }
+
+    private func isPoll(_ method: Method) -> Bool {
+        method.id == ClientMethods.awaitChange.id && method.purpose == .client
     }
 }

@@ -30,6 +30,12 @@ final class SharedAttempt<Value: Sendable>: Sendable {
     /// Cancels the operation. It still ends with a value.
     func cancel() { state.withLock { $0.task }?.cancel() }
 
+    /// The same for an operation that may have no task, and then ends with `value`.
+    func cancel(orEndWith value: Value) {
+        guard let task = state.withLock({ $0.task }) else { return end(value) }
+        task.cancel()
+    }
+
     /// Sets the value. Only the first one counts.
     func end(_ value: Value) {
         // Resume the waiters in the order of their arrival.
