@@ -176,7 +176,7 @@ extension RaftNode {
     }
 
     @inline(__always)
-    func check(payloadBytes count: Int) throws(RaftError) {
+    package func check(payloadBytes count: Int) throws(RaftError) {
         guard count <= settings.maximumCommandBytes else {
             throw RaftError(
                 .tooLarge,

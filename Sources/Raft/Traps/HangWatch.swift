@@ -13,6 +13,8 @@ package final class HangWatch: Sendable {
     private struct Suspect {
         let scope: TrapScope
         var finding: TrapScope.Finding?
+        /// The call of a batch at which it was last seen.
+        var position: Int?
         /// How often it was seen at the same work.
         var count = 0
         /// The numbers of the notes that hold it.
@@ -20,6 +22,12 @@ package final class HangWatch: Sendable {
 
         var isOutsideEntries: Bool { scope.isOnOneThread && finding?.entry == nil && activity != .state }
         private var activity: TrapSubject.Activity { finding?.subject.activity ?? .state }
+
+        func hasMoved(to new: TrapScope.Finding?, at newPosition: Int?) -> Bool {
+            guard position == newPosition else { return true }
+            guard let finding else { return false }
+            return finding.subject != new?.subject || finding.entry != new?.entry
+        }
 
         var hang: Hang? {
             guard let (subject, entry) = finding, count >= HangWatch.hangCount else { return nil }
@@ -60,11 +68,14 @@ package final class HangWatch: Sendable {
             var suspect = earlier.removeValue(forKey: key) ?? Suspect(scope: scope)
             // Nearly all code ends before the second look, and so needs no name.
             let finding = suspect.count == 0 ? nil : scope.finding
-            if let known = suspect.finding, known.subject != finding?.subject || known.entry != finding?.entry {
+            let position = scope.progress?.position
+            if suspect.hasMoved(to: finding, at: position) {
                 release(suspect)
                 suspect = Suspect(scope: scope)
             }
-            (suspect.finding, suspect.count) = (finding, suspect.count + 1)
+            suspect.finding = finding
+            suspect.position = position
+            suspect.count += 1
             if suspect.isOutsideEntries { contain(&suspect) }
             next[key] = suspect
         }

@@ -60,9 +60,11 @@ package final class ReplicaTraps: @unchecked Sendable {
     ///   - isEverywhere: whether the other members may run the same code at this moment, as for a watched query.
     package func run<Value, Failure>(
         _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        isEverywhere: Bool = false, _ body: () throws(Failure) -> Value
+        isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let scope = TrapScope(self, thread: ledger.thread(), refuse: refuse, isEverywhere: isEverywhere) {
+        let scope = TrapScope(
+            self, thread: ledger.thread(), refuse: refuse, isEverywhere: isEverywhere, progress: progress
+        ) {
             (subject(), nil)
         }
         return try run(scope, mayHang: true, body)

@@ -18,6 +18,7 @@ package final class TrapScope: Sendable {
 
     private let isEverywhere: Bool
     let traps: ReplicaTraps
+    let progress: (any BatchProgress)?
     private let find: @Sendable () -> Finding
     private let refuse: (@Sendable (RaftError) -> Void)?
     /// Nil for code that may move between threads.
@@ -29,9 +30,10 @@ package final class TrapScope: Sendable {
 
     init(
         _ traps: ReplicaTraps, thread: UInt?, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        isEverywhere: Bool = false, find: @escaping @Sendable () -> Finding
+        isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, find: @escaping @Sendable () -> Finding
     ) {
         self.isEverywhere = isEverywhere
+        self.progress = progress
         (self.traps, self.thread, self.refuse, self.find) = (traps, thread, refuse, find)
     }
 

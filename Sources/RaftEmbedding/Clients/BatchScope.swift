@@ -1,7 +1,7 @@
 internal import Synchronization
 
 /// Runs the program's code for the calls of a batch, so that a trap or a hang is laid to the one call that causes it.
-final class BatchScope: Sendable {
+final class BatchScope: BatchProgress {
     let count: Int
     private let traps: ReplicaTraps?
     private let subject: @Sendable (_ position: Int) -> TrapSubject
@@ -11,6 +11,8 @@ final class BatchScope: Sendable {
         (self.count, self.traps) = (count, traps)
         self.subject = subject
     }
+
+    var position: Int { current.load(ordering: .relaxed) }
 
     /// Why a call must not run; nil if it may.
     func refusal(at position: Int) -> RaftError? { traps?.refusal(of: subject(position)) }
@@ -26,7 +28,7 @@ final class BatchScope: Sendable {
         var refuse: (@Sendable (RaftError) -> Void)?
         if let responder { refuse = { [self] in self.refuse($0, responder) } }
         return traps.run(
-            { [self] in subject(current.load(ordering: .relaxed)) }, refuse: refuse, isEverywhere: isWatched, body)
+            { [self] in subject(position) }, refuse: refuse, isEverywhere: isWatched, progress: self, body)
     }
 
     /// Not inlined: the optimizer may drop a store that only a trap would leave visible.
@@ -34,7 +36,7 @@ final class BatchScope: Sendable {
     func enter(_ position: Int) { current.store(position, ordering: .relaxed) }
 
     private func refuse(_ refusal: RaftError, _ responder: Responder) {
-        let trapped = current.load(ordering: .relaxed)
+        let trapped = position
         let other = RaftError(.unavailable, "the node restarts, because its program has trapped in another call")
         responder.respond(count: count) { .failure(RPCStatus($0 == trapped ? refusal : other)) }
         // This thread never ends the answers that it is collecting.

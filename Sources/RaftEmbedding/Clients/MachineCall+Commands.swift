@@ -15,6 +15,8 @@ extension MachineCall {
                 for (position, request) in requests.enumerated() {
                     scope.enter(position)
                     do throws(RPCStatus) {
+                        // Decoding an oversized command can take so long that it counts as a hang.
+                        try node.check(commandBytes: request.command.count)
                         if let held = traps?.refusal(of: request.command, for: Machine.self) {
                             throw RPCStatus(held)
                         }

@@ -48,6 +48,9 @@ extension RPCStatus {
 
 extension ServingNode {
     var traps: ReplicaTraps? { raft.traps }
+    func check(commandBytes count: Int) throws(RPCStatus) {
+        do throws(RaftError) { try raft.check(payloadBytes: count) } catch { throw RPCStatus(error) }
+    }
     func codingCommands(_ body: () -> Void) { raft.codingCommands(body) }
     fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }
 }

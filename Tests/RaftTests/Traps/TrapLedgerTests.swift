@@ -127,6 +127,24 @@ struct TrapLedgerTests {
         #expect(traps.problems.isEmpty)
     }
 
+    @Test("A batch of equal calls hangs only if one of them does")
+    func batch() throws {
+        final class Batch: BatchProgress {
+            let current = Locked(0)
+            var position: Int { current.withLock { $0 } }
+        }
+        let traps = try start()
+        let batch = Batch()
+        traps.run(Self.ann, progress: batch) {
+            for position in 0..<2 * HangWatch.hangCount {
+                batch.current.withLock { $0 = position }
+                #expect(traps.ledger.hangs.look() == [])
+            }
+            #expect(takeNotes() == [])
+            #expect((0..<HangWatch.hangCount).flatMap { _ in traps.ledger.hangs.look() }.count == 1)
+        }
+    }
+
     @Test("The other members refuse a query for as long as it hangs here, and only a restart may end it")
     func hangingQuery() throws {
         let (traps, other) = (try start(), try start())
