@@ -48,6 +48,10 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.environment.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
         self.clock = clock
         raft = try makeNode(configuration)
+        if let actors = Machine.actorHooks {
+            let waiters = StateWaiters(raft) { actors.recentChanges($0.application) }
+            raft.attachment.withLock { $0 = waiters }
+        }
         state = raft.state.part { $0.application }
         duties = Duties(raft, clock, configuration, logger: logger)
     }

@@ -8,6 +8,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     let index: Int?
     let catalog = ActorCatalog.of(Service.self)
     var tables: [ActorTable]
+    let recentChanges = RecentChanges()
     /// The version of the last migration of any kind; 0 before the first.
     private var migratedVersion: UInt32 = 0
 
@@ -16,7 +17,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
 
     package init(index: Int?) {
         self.index = index
-        tables = catalog.kinds.map { ActorTable(of: $0.type) }
+        tables = catalog.kinds.map { [recentChanges] in ActorTable(of: $0.type, recentChanges: recentChanges) }
     }
 
     /// The number of actors of all kinds.
@@ -69,6 +70,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     private mutating func migrate(to version: UInt32) {
         for position in tables.indices { tables[position].migrate(to: version) }
         migratedVersion = version
+        recentChanges.noteChangeOfAll()
     }
 
     // MARK: Snapshots

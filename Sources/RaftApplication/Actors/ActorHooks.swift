@@ -8,6 +8,7 @@ public struct ActorHooks<Machine: Application>: Sendable {
     /// The birth of the timer's actor.
     let ownerOfTimer: @Sendable (Machine.Timer) -> UInt64
     let effect: @Sendable (Machine.Effect) -> ActorValue
+    let recentChanges: @Sendable (Machine) -> RecentChanges
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
@@ -36,6 +37,7 @@ extension ActorGroup {
             timer: { ActorValue(kind: $0.kind, id: $0.id.text, value: $0.value) },
             ownerOfTimer: { $0.birth },
             effect: { ActorValue(kind: $0.kind, id: $0.id, value: $0.value) },
+            recentChanges: { $0.recentChanges },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             receive: { try $0.receive($1, on: $2, in: &$3) },

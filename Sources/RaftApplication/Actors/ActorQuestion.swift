@@ -1,7 +1,7 @@
 package import Raft
 
 /// An ``ActorQuery`` and the id of its actor, as a query of their group.
-package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query {
+package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query, TopicQuery {
     private let id: String
     private let query: Asked
 
@@ -16,6 +16,8 @@ package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query {
     }
 
     package static var queryName: String { "\(Asked.Target.kind)/\(Asked.name)" }
+
+    package var topic: Topic { Topic(kind: Asked.Target.kind, id: id) }
 
     package func isAllowed(for caller: String) -> Bool {
         Service.allows(

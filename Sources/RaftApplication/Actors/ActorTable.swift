@@ -40,8 +40,12 @@ struct ActorTable: Sendable {
     private var migratedVersion: UInt32 = 0
     /// Why a migration has failed. It cannot throw, so each later use of a state does.
     private var fault: String?
+    private let recentChanges: RecentChanges
 
-    init(of target: any ReplicatedActor.Type) { self.target = target }
+    init(of target: any ReplicatedActor.Type, recentChanges: RecentChanges = RecentChanges()) {
+        self.target = target
+        self.recentChanges = recentChanges
+    }
 
     // MARK: Reading
 
@@ -141,13 +145,17 @@ struct ActorTable: Sendable {
     @inline(__always)
     mutating func cellToChange<Target: ReplicatedActor>(of id: ActorID, birth: UInt64) throws -> Cell<Target> {
         try checkFault()
+        recentChanges.note(Topic(kind: Target.kind, id: id.text))
         let cell = try unsharedCell(of: id) ?? addCell(Target.self, id, birth: birth)
         let count = cell.changeCount.load(ordering: .relaxed)
         cell.changeCount.store(min(count + 1, AnyCell.busyCount), ordering: .relaxed)
         return cell as! Cell<Target>
     }
 
-    mutating func remove(_ id: ActorID) { change { $0.remove(id) } }
+    mutating func remove(_ id: ActorID) {
+        recentChanges.note(Topic(kind: target.kind, id: id.text))
+        change { $0.remove(id) }
+    }
 
     mutating func migrate(to version: UInt32) {
         func migrate<Target: ReplicatedActor>(_: Target.Type) throws {

@@ -9,6 +9,8 @@ package final class StateWait: Sendable {
     let waitsForLeader: Bool
     /// Whether it may see a node that has not caught up since its start.
     let seesPast: Bool
+    /// All that its condition depends on; nil for the whole state.
+    let topic: Topic?
     private let failure: @Sendable (RaftError) -> Void
     private let hasEnded = Atomic(false)
     private let cancelRead = LockedFunction<Void>()
@@ -16,12 +18,13 @@ package final class StateWait: Sendable {
 
     package init(
         _ consistency: ReadConsistency, timeout: Duration?, waitsForLeader: Bool = true, seesPast: Bool = false,
-        failure: @escaping @Sendable (RaftError) -> Void
+        topic: Topic? = nil, failure: @escaping @Sendable (RaftError) -> Void
     ) {
         self.consistency = consistency
         self.timeout = timeout
         self.waitsForLeader = waitsForLeader
         self.seesPast = seesPast
+        self.topic = topic
         self.failure = failure
     }
 
@@ -54,7 +57,8 @@ package final class StateWait: Sendable {
     package func fail(_ error: RaftError) { if settle() { failure(error) } }
 }
 
-/// All waits for the state of one node. They share one read after each run of entries.
+/// All waits for the state of one node. They share one read after each run of entries, which skips those whose
+/// ``Topic`` has not changed.
 final class StateWaiters<Machine: StateMachine>: Sendable {
     private struct Waiter {
         let wait: StateWait
@@ -63,7 +67,9 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
     /// A waiter until its wait ends. The node may keep its first read for longer.
     private typealias Starting = Locked<Waiter?>
     private struct State {
-        var waiters: [Waiter] = []
+        var waiters = WaiterTable<Waiter>()
+        /// Where the last pass has stopped reading changes.
+        var cursor: RecentChanges.Cursor?
         /// Those that must repeat their first read.
         var delayed: [Starting] = []
         /// Whether a pass over the waiters is due after the next entry.
@@ -76,7 +82,8 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
         /// Keeps ended waits below half of all, also while no entry arrives.
         mutating func removeEnded() {
             guard !isPassing, endedCount > 0, 2 * endedCount >= waiters.count else { return }
-            (waiters, endedCount) = (waiters.filter { !$0.wait.isSettled }, 0)
+            waiters.keep { !$0.wait.isSettled }
+            endedCount = 0
         }
     }
 
@@ -89,14 +96,19 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
     private weak let node: RaftNode<Machine>?
     private let loop: any Loop
     private let state = Locked(State())
+    private let recentChanges: @Sendable (borrowing Machine) -> RecentChanges?
 
-    init(_ node: RaftNode<Machine>) {
+    init(
+        _ node: RaftNode<Machine>,
+        recentChanges: @escaping @Sendable (borrowing Machine) -> RecentChanges? = { _ in nil }
+    ) {
+        self.recentChanges = recentChanges
         self.node = node
         loop = node.loop
         node.onEnd { [self] in
             let all = state.withLock { state in
                 defer { state = State(hasEnded: true) }
-                return state.waiters + state.delayed.compactMap { $0.withLock { $0 } }
+                return state.waiters.take(concernedBy: nil) + state.delayed.compactMap { $0.withLock { $0 } }
             }
             for waiter in all { waiter.wait.fail(Self.stopped) }
         }
@@ -152,7 +164,7 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func keep(_ waiter: Waiter, after index: LogIndex) {
         let wasArmed = state.withLock { state in
-            state.waiters.append(waiter)
+            state.waiters.add(waiter, for: waiter.wait.topic)
             defer { state.isArmed = true }
             return state.isArmed
         }
@@ -174,22 +186,24 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func pass(_ machine: borrowing Machine, _ index: LogIndex) {
         let began = loop.now
-        var waiters = state.withLock { state in
-            defer { (state.waiters, state.isPassing) = ([], true) }
-            return state.waiters
+        let changes = recentChanges(machine)
+        let concerned = state.withLock { state in
+            state.isPassing = true
+            let topics = state.waiters.hasTopics ? changes?.read(after: &state.cursor) : nil
+            return state.waiters.take(concernedBy: topics)
         }
-        var keptCount = 0
-        for place in waiters.indices where !waiters[place].wait.isSettled {
-            if waiters[place].condition(machine, index) { continue }
-            if keptCount < place { waiters.swapAt(keptCount, place) }
-            keptCount += 1
+        var unmet: [Waiter] = []
+        for waiter in concerned where !waiter.wait.isSettled {
+            if !waiter.condition(machine, index) { unmet.append(waiter) }
         }
-        waiters.removeLast(waiters.count - keptCount)
-        state.withLock { state in
-            (state.waiters, state.isArmed, state.isPassing) = (waiters, !waiters.isEmpty, false)
+        let isArmed = state.withLock { state in
+            for waiter in unmet { state.waiters.add(waiter, for: waiter.wait.topic) }
+            state.isPassing = false
             state.removeEnded()
+            state.isArmed = state.waiters.count > 0
+            return state.isArmed
         }
-        guard !waiters.isEmpty else { return }
+        guard isArmed else { return }
         let rest = (loop.now - began) * Self.restFactor
         guard rest >= Self.shortestRest else { return arm(after: index) }
         loop.after(rest, Block { [self] in arm(after: index) })

@@ -4,9 +4,15 @@ struct AllowedQuery<Machine: StateMachine>: Sendable {
     typealias Answering = @Sendable (borrowing Machine) throws -> Encoding?
     typealias Encoding = @Sendable () throws -> [UInt8]
 
+    struct Admitted {
+        /// Nil unless the query waits for a change of one topic.
+        var topic: Topic?
+        let answering: Answering
+    }
+
     let subject: @Sendable (_ query: [UInt8]) -> TrapSubject
     /// Decodes a query and asks whether the caller may ask it.
-    let admit: @Sendable (AskRequest, MachineCall<Machine>) throws -> Answering
+    let admit: @Sendable (AskRequest, MachineCall<Machine>) throws -> Admitted
 
     init<Asked: Query>(
         subject: @escaping @Sendable ([UInt8]) -> TrapSubject,
@@ -21,8 +27,11 @@ struct AllowedQuery<Machine: StateMachine>: Sendable {
             guard call.service.isForHosts || isAllowed(call.group, query, call.call.principal) else {
                 throw call.denial("ask this \(request.name)")
             }
-            guard request.known.isEmpty else { return try Self.answering(query, unless: request.known, call) }
-            return { machine in
+            guard request.known.isEmpty else {
+                let topic = (query as? any TopicQuery)?.topic
+                return Admitted(topic: topic, answering: try Self.answering(query, unless: request.known, call))
+            }
+            return Admitted { machine in
                 let answer = try query.answer(from: machine)
                 return { try CodedValue.message(answer) }
             }

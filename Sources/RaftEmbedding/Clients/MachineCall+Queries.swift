@@ -18,7 +18,8 @@ extension MachineCall {
         let longest = requests[0].known.isEmpty ? ServerCall.longestWait : ClientMethods.longestPoll
         let seen = Locked<LogIndex?>(nil)
         let wait = StateWait(
-            requests[0].consistency, timeout: min(call.timeout ?? longest, longest), waitsForLeader: false
+            requests[0].consistency, timeout: min(call.timeout ?? longest, longest), waitsForLeader: false,
+            topic: admitted[0].topic
         ) { error in
             guard error.code == .deadlineExceeded, let index = seen.withLock({ $0 }) else {
                 return call.fail(RPCStatus(error))
@@ -91,8 +92,10 @@ extension MachineCall {
     }
 
     private enum Admission {
-        case admitted(Allowed.Answering)
+        case admitted(Allowed.Admitted)
         case refused(RPCStatus)
+
+        var topic: Topic? { if case .admitted(let query) = self { query.topic } else { nil } }
 
         /// Nil if the client has the answer.
         ///
@@ -100,9 +103,9 @@ extension MachineCall {
         func answer(from machine: borrowing Machine, unless hold: RaftError?) -> Answer? {
             switch self {
             case .refused(let status): return .refused(status)
-            case .admitted(let answering):
+            case .admitted(let query):
                 if let hold { return .refused(RPCStatus(hold)) }
-                do { return try answering(machine).map { .found($0) } } catch {
+                do { return try query.answering(machine).map { .found($0) } } catch {
                     return .refused(RPCStatus(refusing: "\(error)"))
                 }
             }
