@@ -122,6 +122,20 @@ tests:
           - { labels: '{alertname="RaftReplicasMissing",job="raft"}', value: 1 }
           - { labels: '{alertname="RaftReplicasMissing",job="raft-hosts"}', value: 1 }
 
+  - name: A host whose memory fills up, and one that refuses now and then
+    interval: 1m
+    input_series:
+      - { series: 'raft_host_memory_needed_bytes{job="raft",instance="a"}', values: "70x20" }
+      - { series: 'raft_host_memory_limit_bytes{job="raft",instance="a"}', values: "100x20" }
+      - { series: 'raft_host_memory_is_short{job="raft",instance="a"}', values: "0x20" }
+      - { series: 'raft_host_memory_is_short{job="raft",instance="b"}', values: "0x13 1 0 1 0 1 0 1" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",alertname=~"RaftMemory.*"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="RaftMemoryFillsUp",instance="a"}', value: 1 }
+          - { labels: '{alertname="RaftMemoryShort",instance="b"}', value: 1 }
+
   - name: Groups that stay misplaced, even while their leaders change
     interval: 1m
     input_series:

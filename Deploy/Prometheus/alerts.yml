@@ -52,6 +52,22 @@ groups:
           summary: "Groups on the host {{ $labels.instance }} make no progress"
           description: "`raft group list` names them; see docs/operations/monitoring.md."
 
+      - alert: RaftMemoryFillsUp
+        expr: raft_host_memory_needed_bytes / raft_host_memory_limit_bytes > 0.65
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The host {{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit"
+          description: "At 80 % its groups refuse new actors and keys. The dashboard shows what grows; see docs/library/actors.md."
+
+      - alert: RaftMemoryShort
+        expr: max_over_time(raft_host_memory_is_short[2m]) == 1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "The groups of the host {{ $labels.instance }} refuse new actors and idempotency keys"
+          description: "Add memory or hosts, remove actors, or shorten keyLifetime. They accept again by themselves."
+
       - alert: RaftReplicasMissing
         expr: max by (job) (raft_votes_missing) > 0 or raft_replicas_missing > 0
         for: 15m

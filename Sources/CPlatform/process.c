@@ -37,6 +37,12 @@ long raft_allocated_size(void *block) {
 #endif
 }
 
+void raft_trim_memory(void) {
+#if RAFT_LINUX && defined(__GLIBC__)
+    malloc_trim(0);
+#endif
+}
+
 void raft_buffer_by_line(void) { setvbuf(stdout, NULL, _IOLBF, 0); }
 
 #ifdef __linux__

@@ -784,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[21] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[22] =
 {
   {
     "address",
@@ -1015,6 +1015,18 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[21
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "memory_level",
+    32,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, memory_level),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -1045,20 +1057,21 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   16,   /* field[16] = cluster_version */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  19,   /* field[19] = generation */
+  20,   /* field[20] = generation */
   12,   /* field[12] = group_count */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
   13,   /* field[13] = is_retired */
   4,   /* field[4] = is_stalled */
   2,   /* field[2] = leader_count */
+  19,   /* field[19] = memory_level */
   8,   /* field[8] = opened_at */
   10,   /* field[10] = outdated_run */
   9,   /* field[9] = position */
   17,   /* field[17] = reached */
   18,   /* field[18] = round_trip_microseconds */
   7,   /* field[7] = run */
-  20,   /* field[20] = superseded */
+  21,   /* field[21] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -1067,8 +1080,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[4 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 17 },
-  { 155, 19 },
-  { 0, 21 }
+  { 155, 20 },
+  { 0, 22 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1078,7 +1091,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  21,
+  22,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   4,  raft__host__v1__beat__number_ranges,

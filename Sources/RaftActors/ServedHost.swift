@@ -55,8 +55,8 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         try await withThrowingDiscardingTaskGroup { tasks in
             tasks.addTask {
                 do { try await Program.run(on: host) } catch {
-                    // Every host would meet the same hold at every start, and none would be left to end it.
-                    if (error as? RaftClientError)?.reason == .held {
+                    // Every host would meet the same refusal at every start, and none would be left to end it.
+                    if let reason = (error as? RaftClientError)?.reason, reason == .held || reason == .noMemory {
                         return logger.error("run(on:) has ended until the next start, and the host serves on: \(error)")
                     }
                     guard Task.isCancelled else {

@@ -11,6 +11,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     public let state: ReplicatedState<Machine>
     let duties: Duties<Machine>
     let clock: NodeTime
+    let measurement = Locked(StateMeasurement())
     private struct Shutdown {
         /// Returns when the service group of the calling task shuts down, or the task is cancelled. Set by a service.
         let wait: @Sendable () async -> Void
@@ -201,6 +202,6 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     /// Nil unless this node leads.
     package var agendaStatus: AgendaStatus? { duties.status }
 
-    /// The application's metrics. Those of timers and effects are 0 unless this node leads.
-    package var gauges: [String: Double] { duties.gauges }
+    /// The application's metrics. Those of its duties are 0 unless this node leads.
+    package var gauges: [String: Double] { duties.gauges.merging(stateSize?.gauges ?? [:]) { $1 } }
 }

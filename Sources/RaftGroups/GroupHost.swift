@@ -43,6 +43,7 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     package var log: SharedLog { context.log }
     /// The settings of every replica.
     package var template: Configuration { context.template }
+    package var memoryPressure: MemoryPressure { context.memoryPressure }
     package var placesGroups: Bool { context.placesGroups }
     /// 0 unless the host runs actors.
     package var fixedGroupCount: Int { context.settings.layout?.names.count ?? 0 }

@@ -15,7 +15,11 @@ public struct HostConfiguration: Sendable {
     /// more.
     public var maximumLogBytes = 128 << 20
     /// The memory for the entries of all groups: three quarters for uncommitted ones, the rest for recent ones.
+    /// A host of actors lowers the default to a quarter of its memory limit, but not below 32 MiB.
     public var maximumMemoryBytes = 256 << 20
+    /// The memory that the process of a host of actors may use, if that is less than its container or its machine has. Near
+    /// the limit, its groups refuse messages that would create actors or idempotency keys. Only Linux is measured.
+    public var memoryLimitBytes: Int?
     /// The rate at which this host sends snapshots, two at a time; nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?
     /// The `Configuration.skippedEntries` of each group, by its name. Give every host of the group the same.
@@ -39,6 +43,7 @@ public struct HostConfiguration: Sendable {
         for (name, value, least) in [
             ("maximumLogBytes", maximumLogBytes, 32 << 10), ("maximumMemoryBytes", maximumMemoryBytes, 1),
             ("maximumSnapshotBytesPerSecond", maximumSnapshotBytesPerSecond ?? 2, 2),
+            ("memoryLimitBytes", memoryLimitBytes ?? 1, 1),
         ] where value < least {
             throw RaftError(.invalidConfiguration, "\(name) is \(value); it must be at least \(least)")
         }

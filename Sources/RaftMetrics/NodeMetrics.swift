@@ -14,7 +14,7 @@ public import Raft
 /// | `raft_last_index`, `raft_durable_index`, `raft_commit_index`, `raft_applied_index`, `raft_purged_index` | the last entry that is in the log, durable, committed, applied, purged |
 /// | `raft_snapshot_index`, `raft_snapshot_bytes` | the last entry and the size of the newest durable snapshot; 0 if there is none |
 /// | `raft_log_is_full` | 1 while the disk has no room for the log |
-/// | `raft_sessions` | the number of client sessions |
+/// | `raft_sessions`, `raft_session_reply_bytes` | the number of client sessions, and the size of the replies that they keep |
 /// | `raft_peers`, `raft_peers_reachable` | on a leader: the number of other members, and of those with an open stream; NaN on other nodes |
 /// | `raft_failure_tolerance` | on a leader: how many more voters may fail; NaN on other nodes |
 /// | `raft_members_differing` | on a leader: how many members' states differ from the others'; NaN on other nodes |
@@ -24,7 +24,7 @@ public struct NodeMetrics: Sendable {
     private static let roles: [NodeRole] = [.follower, .candidate, .leader, .learner, .stopped]
 
     private let term, leader, last, durable, commit, applied, purged, snapshotIndex, snapshotBytes: Meter
-    private let isFull, sessions, peers, reachable, tolerance, differing: Meter
+    private let isFull, sessions, replyBytes, peers, reachable, tolerance, differing: Meter
     private let copies, usualCopies, absent, catchingUp: Meter
     private let roles: [(role: NodeRole, meter: Meter)]
 
@@ -44,6 +44,7 @@ public struct NodeMetrics: Sendable {
         snapshotBytes = meter("snapshot_bytes")
         isFull = meter("log_is_full")
         sessions = meter("sessions")
+        replyBytes = meter("session_reply_bytes")
         peers = meter("peers")
         reachable = meter("peers_reachable")
         tolerance = meter("failure_tolerance")
@@ -71,6 +72,7 @@ public struct NodeMetrics: Sendable {
         snapshotBytes.set(Double(status.snapshot?.byteCount ?? 0))
         isFull.set(status.logShortage == nil ? 0 : 1)
         sessions.set(status.sessions.sessions)
+        replyBytes.set(status.sessions.replyBytes)
         let leads = status.role == .leader
         peers.set(leads ? Double(status.peers.count) : .nan)
         reachable.set(leads ? Double(status.peers.count { $0.isReachable }) : .nan)

@@ -56,7 +56,7 @@ struct ServedHostTests {
         }
         // Several at once, because parsing is slow in a debug build. Their values differ, so a mix-up shows.
         for flags in [
-            ["--bootstrap", "--leader-zones a", "--replace-hosts-after never", "--crl c"],
+            ["--bootstrap", "--leader-zones a", "--replace-hosts-after never", "--crl c", "--memory-limit 1GiB"],
             ["--join", "--replace-hosts-after 5s", "--election-timeout 3s", "--heartbeat 50ms"],
             ["--only-listed-hosts", "--clock-drift 5", "--snapshot-rate 100000", "--identities i"],
             ["--no-group-moves", "--max-snapshot-bytes 9", "--scrub-interval 1h", "--max-effects 2"],

@@ -33,7 +33,10 @@ struct HostCodecTests {
         (report.isRecovering, report.isDamaged, report.wasDeleted) = (true, true, true)
         (report.stalled, report.progress, report.deletedNames) = ([2, 300], 7, ["a", "b"])
         beat.version = version
-        if version != .standbys { beat.roundTrips = [4: .microseconds(60_123)] }
+        if version != .standbys {
+            beat.roundTrips = [4: .microseconds(60_123)]
+            beat.memoryLevel = .short
+        }
         (beat.isRetired, beat.deletedCount) = (true, 3)
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)

@@ -115,11 +115,13 @@ struct ActorHostTests {
     private func address(_ id: NodeID) -> String { "\(ip):2300\(id)" }
 
     private func host<Service>(
-        _ service: Service.Type, _ id: NodeID = 1, _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Void
+        _ service: Service.Type, _ id: NodeID = 1, options: HostOptions = HostOptions(),
+        _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Void
     ) async throws {
         try await withActorHost(
             service, id: id, directory: lab.data(id), listen: address(id), tls: lab.files(id),
-            hosts: Dictionary([1, id].map { ($0, address($0)) }) { $1 }, bootstrap: id == 1, logger: lab.logger
+            hosts: Dictionary([1, id].map { ($0, address($0)) }) { $1 }, bootstrap: id == 1, options: options,
+            logger: lab.logger
         ) { host in
             try await host.untilReady(within: patience)
             try await body(host)
@@ -167,6 +169,46 @@ struct ActorHostTests {
                     try await client.actor(Purse.self, "fund").until(Coins(), within: patience) { $0 == ids.count }
                 }
             }
+        }
+    }
+
+    @Test(
+        "Near its memory limit a host creates no actors or keys, and serves the rest",
+        .enabled(if: ProcessMemory.residentBytes != nil))
+    func memoryLimit() async throws {
+        try await host(town) { try await $0.actor(Purse.self, "old").send(Pay(), key: "first", timeout: patience) }
+        var small = HostOptions()
+        small.configuration.memoryLimitBytes = 1
+        try await host(town, options: small) { host in
+            var probeCount = 0
+            while (try? await host.actor(Purse.self, "probe \(probeCount)").send(Pay(), timeout: patience)) != nil {
+                probeCount += 1
+                try await Task.sleep(for: .milliseconds(50))
+            }
+            let old = host.actor(Purse.self, "old")
+            let error = await #expect(throws: RaftClientError.self) {
+                try await old.send(Pay(), key: "second", timeout: patience)
+            }
+            #expect(error?.reason == .noMemory)
+            #expect(try await old.send(Pay(), key: "first", timeout: patience) == 1)
+            try await client(town) { client in
+                // Together, so that batches have messages of both sorts.
+                try await withThrowingDiscardingTaskGroup { tasks in
+                    for number in 1...20 {
+                        tasks.addTask { try await client.actor(Purse.self, "old").send(Pay()) }
+                        tasks.addTask {
+                            await expect(.refused, "host 1 is near its memory limit") {
+                                try await client.actor(Purse.self, "new \(number)").send(Pay())
+                            }
+                        }
+                    }
+                }
+            }
+            #expect(try await host.ids(of: Purse.self, timeout: patience).count == 1 + probeCount)
+        }
+        try await host(town) { host in
+            let count = try await host.actor(Purse.self, "old").send(Pay(), key: "second", timeout: patience)
+            #expect(count == 22)
         }
     }
 

@@ -87,6 +87,8 @@ static inline void raft_prefetch(const void *address, long size) {
 
 /// The size of a block from `malloc`; 0 if the system does not tell.
 long raft_allocated_size(void *block);
+/// Gives the free pages of `malloc` back to the system, where it does not do so itself.
+void raft_trim_memory(void);
 
 // Files
 

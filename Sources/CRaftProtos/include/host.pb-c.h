@@ -203,10 +203,15 @@ struct  Raft__Host__V1__Beat
   uint64_t *reached;
   size_t n_round_trip_microseconds;
   uint64_t *round_trip_microseconds;
+  /*
+   * Of a host of actors: 0 not known, 1 enough, 2 no room for more actors or keys, 3 about to be killed. Missing in wire
+   * version 1.
+   */
+  uint32_t memory_level;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0 }
 
 
 struct  Raft__Host__V1__Close

@@ -104,6 +104,8 @@ extension RaftNode {
         _ = post(.close(session), options.forwarding, options.timeout, completion)
     }
 
+    package var sessionCounts: SessionCounts { applier.sessionCounts }
+
     /// Tells of each request whether it repeats a command that this node has applied. Such a command changes nothing.
     package func findRepetitions(among requests: [SessionRequest?], completion: @escaping @Sendable ([Bool]) -> Void) {
         applier.readSessions { table in completion(requests.map { $0.map(table.remembers) ?? false }) }

@@ -9,6 +9,9 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let ownerOfTimer: @Sendable (Machine.Timer) -> UInt64
     let effect: @Sendable (Machine.Effect) -> ActorValue
     let recentChanges: @Sendable (Machine) -> RecentChanges
+    /// That of the actors alone.
+    let size: @Sendable (Machine) -> StateSize
+    let demand: @Sendable (Machine, Machine.Command, _ caller: String?, ApplicationContext<Machine>) -> MessageDemand
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
@@ -38,6 +41,8 @@ extension ActorGroup {
             ownerOfTimer: { $0.birth },
             effect: { ActorValue(kind: $0.kind, id: $0.id, value: $0.value) },
             recentChanges: { $0.recentChanges },
+            size: { group in group.tables.reduce(into: StateSize()) { $1.addSize(to: &$0) } },
+            demand: { $0.demand(of: $1, caller: $2, in: $3) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             receive: { try $0.receive($1, on: $2, in: &$3) },

@@ -73,6 +73,8 @@ final class ActorStore: Sendable {
         /// Most likely that of the running replica.
         weak var newest: ActorStore?
         var digestDepth: Int?
+        /// The actors and the bytes of the last snapshot.
+        var encoded = StateSize.Part()
     }
 
     let contents: Locked<Contents>
@@ -83,6 +85,18 @@ final class ActorStore: Sendable {
     init(copying other: ActorStore) {
         (contents, family) = (Locked(other.contents.withLock { $0 }), other.family)
         family.withLock { $0.newest = self }
+    }
+
+    /// Of an actor in the last snapshot that was written or read; 0 without one.
+    var averageEncodedBytes: Int { family.withLock { $0.encoded.bytes / max($0.encoded.count, 1) } }
+
+    func noteWritten(_ pages: StateSize.Part) { family.withLock { $0.encoded = pages } }
+
+    func noteRead(_ page: SavedPage) {
+        family.withLock { family in
+            family.encoded.count += page.count
+            family.encoded.bytes += page.bytes.count
+        }
     }
 
     /// Whether ``SavedPage/terms`` are those of this depth. The first digest decides.

@@ -14,7 +14,13 @@ extension ActorTable {
             let saved = contents.saved
             var changes = Self.sortedChanges(in: contents)
             var (written, kept, next) = (SavedPage.Builder(), SavedPage.Builder(), SavedActors.Position())
-            func flush() throws { for page in exchange(&written.pages, with: []) { try sink(page.bytes) } }
+            var byteCount = 0
+            func flush() throws {
+                for page in exchange(&written.pages, with: []) {
+                    byteCount += page.bytes.count
+                    try sink(page.bytes)
+                }
+            }
             func copy(upTo end: SavedActors.Position) throws {
                 for (page, rows) in saved.runs(from: next, upTo: end) {
                     written.add(rows, of: page)
@@ -39,6 +45,7 @@ extension ActorTable {
             try copy(upTo: saved.end)
             written.finishPage()
             try flush()
+            store.noteWritten(StateSize.Part(count: contents.count, bytes: byteCount))
             guard changes.contains(where: { $0.wasSaved || $0.isSaved }) else { return }
             kept.finishPage()
             store.replace(saved, with: SavedActors(kept.pages), by: changes)
@@ -81,6 +88,7 @@ extension ActorTable {
         }
         let page: SavedPage
         do { page = try SavedPage(bytes) } catch { throw malformed(CodedValue.reason(error)) }
+        store.noteRead(page)
         guard isOfThisProgram else {
             guard page.hasValidIDs else { throw malformed("an id is not UTF-8") }
             return try add(decoding: page, as: target)

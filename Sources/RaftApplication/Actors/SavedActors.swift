@@ -17,10 +17,17 @@ struct SavedActors: Sendable {
 
     /// None is empty.
     private(set) var pages: [SavedPage]
+    /// The actors and the bytes of all pages.
+    private(set) var count: Int
+    private(set) var byteCount: Int
     /// Shared by the copies that have the same pages, and only by them.
     private var findings = Locked(Findings())
 
-    init(_ pages: [SavedPage] = []) { self.pages = pages }
+    init(_ pages: [SavedPage] = []) {
+        self.pages = pages
+        count = pages.reduce(0) { $0 + $1.count }
+        byteCount = pages.reduce(0) { $0 + $1.bytes.count }
+    }
 
     func isSame(as other: SavedActors) -> Bool { findings === other.findings }
 
@@ -31,6 +38,8 @@ struct SavedActors: Sendable {
             return false
         }
         pages.append(page)
+        count += page.count
+        byteCount += page.bytes.count
         findings = Locked(Findings())
         return true
     }

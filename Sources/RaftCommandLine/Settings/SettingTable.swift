@@ -377,6 +377,10 @@ package enum SettingTable {
                 "The memory for clients' requests and answers, such as 256MiB or 2GiB. Above it, large requests and reads wait."
             ),
             Setting(
+                "--memory-limit", .host, .size(minimumMiB: 16) { $0.host.memoryLimitBytes = $1 },
+                default: "that of the container or the machine",
+                "The memory of the whole process. Near it, messages that would create actors or keys are refused."),
+            Setting(
                 "--stall-timeout", .both, .time(\.process.limits.stallTimeout, .upToADay),
                 "How long a client that holds much memory may read nothing before its calls are ended."),
             // Above two intervals between pings, so that the answer to one has time to arrive.

@@ -10,6 +10,7 @@ extension MachineCall {
         var (commands, refusals): ([EncodedCommand], [RPCStatus?]) = ([], [])
         commands.reserveCapacity(requests.count)
         refusals.reserveCapacity(requests.count)
+        var check = memoryCheck
         scope.run(refusingThrough: responder) {
             node.codingCommands {
                 for (position, request) in requests.enumerated() {
@@ -20,7 +21,7 @@ extension MachineCall {
                         if let held = traps?.refusal(of: request.command, for: Machine.self) {
                             throw RPCStatus(held)
                         }
-                        commands.append(try admit(request))
+                        commands.append(try admit(request, noting: &check))
                         refusals.append(nil)
                     } catch {
                         refusals.append(error)
@@ -29,8 +30,16 @@ extension MachineCall {
             }
         }
         let options = ProposalOptions(call, forwards: forwards)
-        node.propose(commands, for: caller, options: options, encode: outputs.encode) {
-            [refusals, loop] replies in
+        let batch = AdmittedBatch(commands: commands, refusals: refusals)
+        guard let check else { return propose(batch, options, outputs, scope) }
+        run(check, on: batch) { [self] in propose($0, options, outputs, scope) }
+    }
+
+    private func propose(
+        _ batch: AdmittedBatch, _ options: ProposalOptions, _ outputs: OutputCodec<Machine.Output>, _ scope: BatchScope
+    ) {
+        node.propose(batch.commands, for: caller, options: options, encode: outputs.encode) {
+            [refusals = batch.refusals, responder, loop] replies in
             // Stored replies need none of the program's code, and so no other thread.
             if replies.allSatisfy({ if case .stored = $0 { true } else { false } }) {
                 return responder.respond(replies, besides: refusals, scope)
@@ -57,7 +66,8 @@ extension MachineCall {
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
-    private func admit(_ request: ReceivedCommand) throws(RPCStatus) -> EncodedCommand {
+    private func admit(_ request: ReceivedCommand, noting check: inout MemoryCheck?) throws(RPCStatus) -> EncodedCommand
+    {
         let command = try reading("command") { try Machine.Command(decoding: request.command) }
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
@@ -67,6 +77,7 @@ extension MachineCall {
             try encode(command, decodedFrom: request.command), requiredVersion: command.requiredVersion,
             session: request.session)
         encoded.requiredFeature = command.requiredFeature
+        check?.commands.append(command)
         return encoded
     }
 

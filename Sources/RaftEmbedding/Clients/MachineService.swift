@@ -8,10 +8,16 @@ final class MachineService<Machine: StateMachine>: Sendable {
     let outputs = OutputCodec<Machine.Output>.found
     let audit: AuditLog
     let kept: KeptResults
+    /// Nil on a single node.
+    let memoryPressure: MemoryPressure?
 
-    init(_ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, isForHosts: Bool = false) {
+    init(
+        _ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, memoryPressure: MemoryPressure? = nil,
+        isForHosts: Bool = false
+    ) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
         self.audit = audit
+        self.memoryPressure = memoryPressure
         kept = KeptResults(timers)
     }
 

@@ -26,6 +26,15 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     var batchReceiver: (any BatchReceiver)? { get }
     /// Nil unless it holds actors.
     var actorNode: (any ActorNode)? { get }
+    /// As of the last ``measureState()``; nil unless it runs an application.
+    var stateSize: StateSize? { get }
+
+    func measureState()
+
+    /// - Parameter sessions: one for each command.
+    func findDemands(
+        of commands: [Served.Command], in sessions: [SessionRequest?], for caller: String?, timeout: Duration?,
+        completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void)
 
     /// - Parameter encode: for outputs that are not stored.
     func propose(
@@ -52,6 +61,14 @@ extension RaftNode: ServingNode {
     package var problem: String? { nil }
     package var batchReceiver: (any BatchReceiver)? { nil }
     package var actorNode: (any ActorNode)? { nil }
+    package var stateSize: StateSize? { nil }
+
+    package func measureState() {}
+
+    package func findDemands(
+        of commands: [Machine.Command], in sessions: [SessionRequest?], for caller: String?, timeout: Duration?,
+        completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
+    ) { completion(.success(commands.map { _ in .change })) }
 
     package func propose(
         _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,

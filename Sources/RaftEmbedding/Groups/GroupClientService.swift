@@ -18,8 +18,9 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         self.calls = calls
         self.waits = waits
         searches = GroupSearches(host)
-        forClients = MachineService(rules, audit: audit, timers: timers)
-        forHosts = MachineService(rules, audit: audit, timers: timers, isForHosts: true)
+        forClients = MachineService(rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure)
+        forHosts = MachineService(
+            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, isForHosts: true)
     }
 
     /// The methods for clients.

@@ -11,6 +11,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
 
     let replicas: LocalReplicas<Node>
     private let clients: GroupClientService<Node>
+    /// Nil unless the host runs actors.
+    private let memory: MemoryMonitor<Node>?
     private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
     let shared: SharedServices
@@ -30,6 +32,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         }
         var configuration = configuration
         configuration.rejoins = settings.rejoins
+        configuration.fitEntries(intoSystemLimit: ProcessMemory.systemLimit)
         let rejoiner = try Rejoiner(settings, logger: logger)
         while true {
             do throws(RaftError) {
@@ -106,6 +109,10 @@ final class GroupServer<Node: ServingNode>: Sendable {
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             return try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
         }
+        memory =
+            configuration.layout == nil
+            ? nil
+            : MemoryMonitor(replicas, host.memoryPressure, chosenLimit: configuration.memoryLimitBytes, logger: logger)
         var hooks = HostHooks<Machine>(owner: replicas)
         hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         self.hooks = hooks
@@ -182,7 +189,12 @@ final class GroupServer<Node: ServingNode>: Sendable {
             // By then it has recalled the other hosts.
             shared.loop.post(Block { [host, shared] in shared.releaseClients(afterHearing: host.knownHosts.count) })
         }
-        shared.maintain(HostStore(host: host, replicas: replicas, disk: disk, backups: backupService))
+        if let memory {
+            memory.start(on: shared)
+        } else {
+            shared.repeatForMetrics { [replicas] in replicas.measureStates() }
+        }
+        shared.maintain(HostStore(host: host, replicas: replicas, memory: memory, disk: disk, backups: backupService))
     }
 
     /// Reads the certificates again, and reopens the audit log.

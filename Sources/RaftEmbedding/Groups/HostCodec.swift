@@ -95,6 +95,7 @@ enum HostCodec {
         (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
         body.cluster_version = UInt32(beat.version.rawValue)
+        body.memory_level = beat.memoryLevel?.rawValue ?? 0
         body.attempt = beat.generation.attempt
         (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
         return body
@@ -243,6 +244,7 @@ enum HostCodec {
                 beat.hasStalledGroup = field.has_stalled_group != 0
                 let version = ClusterVersion(rawValue: UInt16(clamping: field.cluster_version))
                 beat.version = max(version, HostBeat.assumedVersion)
+                beat.memoryLevel = MemoryLevel(rawValue: field.memory_level)
                 beat.groupCount = Int(field.group_count)
                 (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))
                 beat.unreachable = numbers(field.unreachable, field.n_unreachable).map { NodeID($0) }

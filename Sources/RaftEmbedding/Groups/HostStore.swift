@@ -4,6 +4,7 @@ internal import RaftStorage
 struct HostStore<Node: ServingNode>: ServedStore {
     let host: GroupHost<Node.Replicated>
     let replicas: LocalReplicas<Node>
+    let memory: MemoryMonitor<Node>?
     let disk: any Loop
     let backups: (any BackupOrigin)?
 
@@ -26,6 +27,7 @@ struct HostStore<Node: ServingNode>: ServedStore {
         ]
         let timeout = ["host_election_timeout_seconds": status.electionTimeout / .seconds(1)]
         return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }.merging(timeout) { $1 }
+            .merging(memory?.gauges ?? [:]) { $1 }
     }
 
     func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {

@@ -29,12 +29,17 @@ package final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
 
     package func forget(_ name: String) { _ = nodes.withLock { $0.removeValue(forKey: name) } }
 
+    func measureStates() { for node in all.values { node.measureState() } }
+
     /// Adds up the counts of all replicas. Of times, it takes the largest.
     var gauges: [String: Double] {
         var total: [String: Double] = [:]
         for (name, value) in all.values.lazy.flatMap(\.gauges) {
             total[name] = name.hasSuffix("_seconds") ? max(total[name] ?? value, value) : (total[name] ?? 0) + value
         }
+        let sessions = all.values.map { $0.raft.sessionCounts }
+        total["sessions"] = Double(sessions.reduce(0) { $0 + $1.sessions })
+        total["session_reply_bytes"] = Double(sessions.reduce(0) { $0 + $1.replyBytes })
         return total
     }
 }

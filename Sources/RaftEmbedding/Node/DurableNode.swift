@@ -87,6 +87,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
         var own = node.adminServices(server.shared, scope: "")
         own.clients = ServiceTable(for: node, rules, server.shared)
         server.serve(member, own)
+        server.shared.repeatForMetrics { [node] in node.measureState() }
     }
 
     /// Stops the node, if nobody has, and closes everything. The directory can be opened again when this returns, also when

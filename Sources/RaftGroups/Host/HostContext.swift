@@ -27,6 +27,7 @@ final class HostContext: @unchecked Sendable {
     let memory: HostMemory
     let conditions = HostConditions()
     let budget: MemoryBudget
+    let memoryPressure = MemoryPressure()
     let logger: Logger
     var phase = Phase()
     private var random: RandomSource

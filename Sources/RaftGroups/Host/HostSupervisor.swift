@@ -117,9 +117,11 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         replicas.send(.startAll(done: started))
     }
 
-    /// Runs once per heartbeat interval. The first two steps complete the beat that the connections then send.
+    /// Runs once per heartbeat interval. The first steps complete the beat that the connections then send.
     private func tick() {
         guard connections.owner != nil else { return }
+        connections.beat.memoryLevel = context.memoryPressure.ownLevel.withLock { $0 }
+        context.memoryPressure.note(connections.beat.memoryLevel, of: id, now: loop.now)
         monitor.send(.watchLog)
         directory.send(.tick)
         connections.tick(hasElections: elections.hasBacklog)
@@ -174,7 +176,10 @@ extension HostSupervisor: HostConnectionsOwner {
         }
     }
 
-    nonisolated func heard(_ beat: HostBeat, from host: NodeID) -> Bool { directory.admit(beat, from: host) }
+    nonisolated func heard(_ beat: HostBeat, from host: NodeID) -> Bool {
+        context.memoryPressure.note(beat.memoryLevel, of: host, now: context.loop.now)
+        return directory.admit(beat, from: host)
+    }
 
     nonisolated func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool {
         directory.meet(other, on: host, mayJoin: mayJoin)

@@ -56,6 +56,8 @@ package struct HostBeat: Hashable, Sendable {
     package var deletedCount = 0
     /// The newest cluster version that it can read.
     package var version = ClusterVersion.newest
+    /// Nil while it starts, without actors, and before 0.6.0.
+    package var memoryLevel: MemoryLevel?
 
     /// What counts for a host that has named no version. Up to this one, only the members of a group have to read it.
     package static let assumedVersion = ClusterVersion.standbys

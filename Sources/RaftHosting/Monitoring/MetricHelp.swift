@@ -95,6 +95,18 @@ enum MetricHelp {
         "raft_client_memory_limit_bytes": "The limit for the memory of clients.",
         "raft_connections": "The accepted connections that are open.",
         "raft_sessions": "The sessions of clients.",
+        "raft_session_reply_bytes": "The size of the replies that sessions keep.",
+        "raft_stored_actors": "The actors of all replicas in this process.",
+        "raft_stored_actor_bytes": "An estimate of the memory of those actors.",
+        "raft_stored_timers": "The timers of all replicas in this process.",
+        "raft_stored_timer_bytes": "An estimate of the memory of those timers.",
+        "raft_stored_keys": "The idempotency keys of all replicas in this process.",
+        "raft_stored_key_bytes": "An estimate of the memory of those keys, with their replies.",
+        "raft_stored_messages": "The waiting messages between actors of all replicas in this process.",
+        "raft_stored_message_bytes": "The size of those messages.",
+        "raft_host_memory_needed_bytes": "On a host of actors: its memory, with the room for snapshots and starts.",
+        "raft_host_memory_limit_bytes": "On a host of actors: the memory that it may use.",
+        "raft_host_memory_is_short": "1 while a host makes its groups refuse new actors and idempotency keys.",
         "raft_start_time_seconds": "When the process started, since 1970.",
     ]
 }

@@ -201,6 +201,11 @@ package final class SharedServices: Sendable {
         tasks.withLock { $0.append(task) }
     }
 
+    /// Repeats work that only the metrics need, about as often as they are collected.
+    package func repeatForMetrics(_ body: @escaping @Sendable () -> Void) {
+        if listeners.metrics != nil { every(.seconds(10), body) }
+    }
+
     /// - Parameter cause: the reason for the reload, for the log.
     package func reloadCertificates(_ cause: String) { certificates.reload(cause) }
 

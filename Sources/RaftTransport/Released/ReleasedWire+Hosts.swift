@@ -46,6 +46,7 @@ extension ReleasedWire {
                 beat.n_superseded = records.count
                 beat.attempt = 0
                 beat.cluster_version = 0
+                beat.memory_level = 0
                 beat.n_reached = 0
                 beat.n_round_trip_microseconds = 0
                 return ProtobufCodec.encode(beat)

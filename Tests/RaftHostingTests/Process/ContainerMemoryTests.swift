@@ -5,6 +5,15 @@ import Testing
 
 @Suite("The memory for clients in a container")
 struct ContainerMemoryTests {
+    @Test("A process may have the memory of its machine, unless its control group has less")
+    func systemLimit() {
+        var files = ["/proc/meminfo": ["MemTotal:   8 kB"], "/proc/self/cgroup": ["0::/"]]
+        for (text, expected) in [("max", 8192), ("9223372036854771712", 8192), ("100", 100)] {
+            files["/sys/fs/cgroup/memory.max"] = [text]
+            #expect(ProcessMemory.systemLimit { files[$0] ?? [] } == expected)
+        }
+    }
+
     @Test("The lowest limit of a control group and its ancestors counts, in both versions")
     func limit() {
         func limit(_ files: [String: [String]]) -> Int? { ContainerMemory.limit { files[$0] ?? [] } }

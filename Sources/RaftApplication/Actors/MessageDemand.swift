@@ -1,0 +1,54 @@
+package import Raft
+
+/// What a client's message would ask of the memory of its group.
+package enum MessageDemand: Sendable {
+    /// It was applied before, and only gets its reply again.
+    case repetition
+    /// It changes an actor that exists.
+    case change
+    /// It creates an actor or an idempotency key.
+    case creation
+}
+
+extension ActorGroup {
+    func demand(of command: Command, caller: String?, in context: ApplicationContext<Self>) -> MessageDemand {
+        if command.key != nil {
+            return Self.knowsKey(of: command, caller: caller, in: context) ? .repetition : .creation
+        }
+        return table(of: command.kind).birth(of: ActorID(command.id)) == nil ? .creation : .change
+    }
+}
+
+extension ApplicationContext {
+    /// In older versions only a message frees expired keys, so a group that refused all would stay full for good.
+    fileprivate func needsMessageToFreeKeys(at time: LeaderTime) -> Bool {
+        guard clusterVersion < .upkeepOfKeys, let expiry = keys.log.nextExpiry else { return false }
+        return expiry + .seconds(10) <= time
+    }
+}
+
+extension ApplicationNode {
+    /// Finds the demand of each command. The read is linearizable, so it sees what earlier leaders have applied.
+    ///
+    /// - Parameter sessions: one for each command.
+    package func findDemands(
+        of commands: [Machine.Command], in sessions: [SessionRequest?], for caller: String?, timeout: Duration?,
+        completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
+    ) {
+        guard let actors = Machine.actorHooks else { return completion(.success(commands.map { _ in .change })) }
+        raft.look(.linearizable, timeout: timeout) { [raft, clock] machine in
+            let application = machine.application
+            let context = machine.context
+            var demands = commands.map { actors.demand(application, $0, caller, context) }
+            if context.needsMessageToFreeKeys(at: clock.read().time), let first = demands.firstIndex(of: .creation) {
+                demands[first] = .change
+            }
+            // A message that was applied may have removed its actor.
+            raft.findRepetitions(among: sessions) { [demands] repetitions in
+                completion(.success(zip(repetitions, demands).map { $0 ? .repetition : $1 }))
+            }
+        } failure: {
+            completion(.failure($0))
+        }
+    }
+}

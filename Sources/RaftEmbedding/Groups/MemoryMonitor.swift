@@ -1,0 +1,108 @@
+/// Measures the memory of a host of actors, publishes its `MemoryLevel`, and frees what it can while that is short.
+final class MemoryMonitor<Node: ServingNode>: Sendable {
+    private struct State {
+        /// Nil where the system does not tell.
+        var use: MemoryUse?
+        var systemLimit = ProcessMemory.systemLimit
+        var isTrimming = false
+    }
+
+    private let replicas: LocalReplicas<Node>
+    private let pressure: MemoryPressure
+    private let chosenLimit: Int?
+    private let logger: Logger
+    private let state = Locked(State())
+
+    init(_ replicas: LocalReplicas<Node>, _ pressure: MemoryPressure, chosenLimit: Int?, logger: Logger) {
+        self.replicas = replicas
+        self.pressure = pressure
+        self.chosenLimit = chosenLimit
+        self.logger = logger
+    }
+
+    private var level: MemoryLevel { pressure.ownLevel.withLock { $0 } ?? .enough }
+
+    var gauges: [String: Double] {
+        guard let use = state.withLock({ $0.use }) else { return [:] }
+        return [
+            "host_memory_needed_bytes": Double(use.neededBytes), "host_memory_limit_bytes": Double(use.limit),
+            "host_memory_is_short": level == .enough ? 0 : 1,
+        ]
+    }
+
+    /// Call it once all replicas have started. It ends with the services.
+    func start(on shared: SharedServices) {
+        shared.every(.seconds(1), atOnce: true) { [replicas] in replicas.measureStates() }
+        shared.every(.milliseconds(250)) { [self] in measure() }
+        shared.every(.seconds(2)) { [self, thread = shared.preparation] in freeMemory(on: thread) }
+        // A container can be resized while it runs.
+        shared.every(.seconds(10)) { [state] in
+            guard let limit = ProcessMemory.systemLimit else { return }
+            state.withLock { $0.systemLimit = limit }
+        }
+    }
+
+    private func measure() {
+        guard let residentBytes = ProcessMemory.residentBytes, let systemLimit = state.withLock({ $0.systemLimit })
+        else { return }
+        let sizes = replicas.all.values.compactMap(\.stateSize)
+        let use = MemoryUse(
+            residentBytes: residentBytes, decodingBytes: sizes.reduce(0) { $0 + $1.decodingBytes },
+            replicaCount: sizes.count, systemLimit: systemLimit, chosenLimit: chosenLimit)
+        state.withLock { $0.use = use }
+        let last = level
+        let next = use.level(after: last)
+        pressure.ownLevel.withLock { $0 = next }
+        if next != last { report(next, use) }
+    }
+
+    private func report(_ level: MemoryLevel, _ use: MemoryUse) {
+        let figures =
+            "this host uses \(use.residentBytes >> 20) MiB, needs \(use.neededBytes >> 20) MiB with snapshots and starts, and has a limit of \(use.limit >> 20) MiB"
+        switch level {
+        case .enough: logger.notice("there is enough memory again: \(figures)")
+        case .short:
+            logger.warning(
+                "memory is short: \(figures). Its groups refuse new actors and keys; add memory or hosts, or remove actors"
+            )
+        case .exhausted:
+            logger.error(
+                "memory is nearly used up: \(figures). A group refuses all messages once half of its hosts say so; add memory"
+            )
+        }
+    }
+
+    private func freeMemory(on thread: any Loop) {
+        if level == .short { dropRemovedActors() }
+        let trims = state.withLock { state in
+            guard state.use?.isWorthTrimming == true, !state.isTrimming else { return false }
+            state.isTrimming = true
+            return true
+        }
+        guard trims else { return }
+        thread.post(
+            Block { [state] in
+                ProcessMemory.trim()
+                state.withLock { $0.isTrimming = false }
+            })
+    }
+
+    /// Removed actors stay in their pages until a snapshot, and a group that refuses messages may never get to one.
+    private func dropRemovedActors() {
+        let worthwhile = replicas.all.values.filter { node in
+            guard let size = node.stateSize else { return false }
+            return size.removedBytes > size.actors.bytes / 16
+        }
+        // One at a time, because a snapshot takes memory first. At random, because that of one group may keep failing.
+        worthwhile.randomElement()?.raft.triggerSnapshot { _ in }
+    }
+}
+
+extension HostConfiguration {
+    /// Keeps the entries in flight from filling a small host of actors. A value other than the default stays.
+    mutating func fitEntries(intoSystemLimit systemLimit: Int?) {
+        guard layout != nil, maximumMemoryBytes == HostConfiguration().maximumMemoryBytes else { return }
+        let limit = min(systemLimit ?? .max, memoryLimitBytes ?? .max)
+        maximumMemoryBytes = min(maximumMemoryBytes, max(limit / 4, 32 << 20))
+    }
+}

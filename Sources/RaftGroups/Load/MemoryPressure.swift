@@ -1,0 +1,60 @@
+package import Raft
+internal import Synchronization
+
+/// How near a host of actors is to its memory limit. The numbers are those of its beat.
+package enum MemoryLevel: UInt32, Sendable {
+    case enough = 1
+    /// It has no room for more actors or keys.
+    case short
+    /// Its actors have grown all the same, and the system is about to kill it.
+    case exhausted
+}
+
+/// The hosts that lack memory. Every replica stores what its leader accepts, so a leader heeds all hosts of its group.
+/// Safe to use on any thread.
+package final class MemoryPressure: Sendable {
+    /// Why a group refuses messages.
+    package struct Shortage: Equatable, Sendable {
+        package let host: NodeID
+        package let isExhausted: Bool
+    }
+
+    private struct Report {
+        let level: MemoryLevel
+        let time: Instant
+    }
+
+    /// How long the report of a host counts that has become silent. It must be able to store on its return what was
+    /// accepted meanwhile, but one that is gone must not hold its groups back for ever.
+    static let reportLifetime = Duration.seconds(600)
+
+    /// What this host says in its beats; nil until it has started all replicas and measured.
+    package let ownLevel = Locked<MemoryLevel?>(nil)
+    /// None has enough.
+    private let reports = Locked<[NodeID: Report]>([:])
+    private let hasReports = Atomic(false)
+
+    /// Cheap enough for each call.
+    package var isAnyHostShort: Bool { hasReports.load(ordering: .relaxed) }
+
+    /// - Parameter level: nil leaves the host's last report in force.
+    func note(_ level: MemoryLevel?, of host: NodeID, now: Instant) {
+        reports.withLock { reports in
+            if let level { reports[host] = level == .enough ? nil : Report(level: level, time: now) }
+            if !reports.isEmpty { reports = reports.filter { now - $0.value.time < Self.reportLifetime } }
+            hasReports.store(!reports.isEmpty, ordering: .relaxed)
+        }
+    }
+
+    /// Nil if the group on these hosts accepts everything.
+    package func shortage(among hosts: [NodeID]) -> Shortage? {
+        reports.withLock { reports in
+            let exhausted = hosts.filter { reports[$0]?.level == .exhausted }
+            // A group outlives a minority, so one host with a leak must not stop all its messages.
+            if let host = exhausted.first, 2 * exhausted.count >= hosts.count {
+                return Shortage(host: host, isExhausted: true)
+            }
+            return hosts.first { reports[$0] != nil }.map { Shortage(host: $0, isExhausted: false) }
+        }
+    }
+}

@@ -1,0 +1,40 @@
+/// One measurement of the memory of a host of actors, and what follows from it. Pure.
+package struct MemoryUse: Sendable {
+    /// The anonymous memory of the process, with that of the program's own code.
+    package var residentBytes: Int
+    /// What the saved actors would take in addition as values.
+    package var decodingBytes: Int
+    package var replicaCount: Int
+    /// Above this the process is killed.
+    package var systemLimit: Int
+    /// See ``HostConfiguration/memoryLimitBytes``.
+    package var chosenLimit: Int?
+
+    /// How many groups may be copied at once, by snapshots that are built or read.
+    private static let copyCount = 4
+
+    package init(residentBytes: Int, decodingBytes: Int, replicaCount: Int, systemLimit: Int, chosenLimit: Int?) {
+        self.residentBytes = residentBytes
+        self.decodingBytes = decodingBytes
+        self.replicaCount = replicaCount
+        self.systemLimit = systemLimit
+        self.chosenLimit = chosenLimit
+    }
+
+    package var limit: Int { min(systemLimit, chosenLimit ?? .max) }
+
+    /// What the host uses, with the room for its snapshots and for its next start.
+    package var neededBytes: Int {
+        let copyBytes = residentBytes * Self.copyCount / max(replicaCount, Self.copyCount)
+        return residentBytes + copyBytes + decodingBytes
+    }
+
+    /// Whether freed memory that the allocator keeps could soon decide the level.
+    package var isWorthTrimming: Bool { neededBytes >= limit / 100 * 60 }
+
+    /// A level ends below the mark at which it begins, so that it does not change with each measurement.
+    package func level(after last: MemoryLevel) -> MemoryLevel {
+        if residentBytes >= systemLimit / 100 * (last == .exhausted ? 85 : 90) { return .exhausted }
+        return neededBytes >= limit / 100 * (last == .enough ? 80 : 75) ? .short : .enough
+    }
+}
