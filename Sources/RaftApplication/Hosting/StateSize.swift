@@ -11,7 +11,7 @@ package struct StateSize: Equatable, Sendable {
     package var timers = Part()
     package var keys = Part()
     package var messages = Part()
-    /// What the saved actors would take in addition as values, as after a migration or the start of another build.
+    /// What the saved actors and timers would take in addition as values, as after a migration or the start of another build.
     package var decodingBytes = 0
     /// What the next snapshot frees of the actors that were removed.
     package var removedBytes = 0
@@ -53,8 +53,12 @@ extension HostedApplication {
     fileprivate var size: StateSize {
         var size = Machine.actorHooks?.size(application) ?? StateSize()
         size.timers = StateSize.Part(count: context.timers.count, bytes: context.timers.byteCount)
+        // They may all be undecoded.
+        size.decodingBytes += size.timers.bytes
         size.keys = StateSize.Part(count: context.keys.count, bytes: context.keys.byteCount)
-        size.messages = StateSize.Part(count: context.messageStore.count, bytes: context.messageStore.byteCount)
+        size.messages = StateSize.Part(
+            count: context.messageStore.waitingCount,
+            bytes: context.messageStore.outboxes.reduce(0) { $0 + $1.byteCount })
         return size
     }
 }

@@ -2,7 +2,7 @@
 package struct MemoryUse: Sendable {
     /// The anonymous memory of the process, with that of the program's own code.
     package var residentBytes: Int
-    /// What the saved actors would take in addition as values.
+    /// What the saved actors and timers would take in addition as values.
     package var decodingBytes: Int
     package var replicaCount: Int
     /// Above this the process is killed.
