@@ -38,6 +38,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.environment.codesValues = true
         // The rules for timers, keys and messages depend on it.
         configuration.environment.wantedVersion = .newest
+        configuration.environment.isApplication = true
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
             switch command.content {
             case .bare, .command: nil

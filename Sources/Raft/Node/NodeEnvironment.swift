@@ -29,6 +29,8 @@ package struct NodeEnvironment: Sendable {
     package var leadsAfterApplying: LogIndex = 0
     /// Nil if replays are not checked, and a stop makes no snapshot.
     package var replayCheck: ReplayCheck?
+    /// Whether a ``Rehearsal`` replays entries that a snapshot covers. A developer changes all members at once, and often.
+    package var rehearsesRecentEntries = true
     /// Where the node notes the command that it is applying.
     package var applyMarks: ApplyMarks?
     /// Nil if nothing notices traps.
@@ -38,6 +40,8 @@ package struct NodeEnvironment: Sendable {
 
     /// Whether this node is a witness. Follows from its state machine, ``WitnessMachine``.
     package var isWitness = false
+    /// Whether it holds an application or actors.
+    package var isApplication = false
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?
     /// A leader raises the cluster to it as soon as all can read it, unless the version is held.

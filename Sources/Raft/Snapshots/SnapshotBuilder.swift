@@ -1,3 +1,5 @@
+internal import Logging
+
 /// Writes snapshots in parallel to the node. The Applier takes the view of the state; this writes it out, on a loop of
 /// its own.
 final class SnapshotBuilder: Sendable {
@@ -29,32 +31,47 @@ final class SnapshotBuilder: Sendable {
     /// Thrown into the state machine's write function if the snapshot is no longer needed.
     private struct Aborted: Error {}
 
-    func build(
-        _ id: SnapshotID, of view: StateSnapshot, sessions: SessionTable, through last: LogID,
-        configuration: ClusterConfiguration,
-        configurationID: LogID, clusterGenerationID: UInt64?, _ node: MessageQueue<Message>
-    ) {
-        let number = state.withLock { state in
-            state.newest += 1
-            return state.newest
-        }
-        let job = Block { [self] in
+    /// All that a snapshot holds.
+    struct Source: Sendable {
+        let view: StateSnapshot
+        let sessions: SessionTable
+        let last: LogID
+        let configuration: ClusterConfiguration
+        let configurationID: LogID
+        let clusterGenerationID: UInt64?
+    }
+
+    func build(_ id: SnapshotID, of source: Source, _ node: MessageQueue<Message>) {
+        enqueue { [self] number in
             do {
-                // The sessions come before the state. The manifest says where the state begins.
-                let front = sessions.encoded
-                let manifest = try write(number, front, view) { byteCount, checksum in
-                    SnapshotManifest(
-                        id: id, last: last, configuration: configuration, configurationID: configurationID,
-                        bootstrap: clusterGenerationID, byteCount: byteCount, checksum: checksum,
-                        sessionBytes: UInt64(front.count))
-                }
-                node.post(.snapshotBuilt(manifest))
+                node.post(.snapshotBuilt(try write(number, id, source) { try store.begin(.own) }))
             } catch is Aborted {
                 node.post(.snapshotFailed(id, .snapshotAborted))
             } catch {
                 node.post(.snapshotFailed(id, RaftError(error, or: .snapshotFailed)))
             }
         }
+    }
+
+    /// Writes a state that a repair replaces, if the store keeps those.
+    func setAside(_ id: SnapshotID, of source: Source, logger: Logger?) {
+        guard let store = store as? any ReplacedStateStore else { return }
+        enqueue { [self] number in
+            do {
+                _ = try write(number, id, source, begin: store.beginReplacedState)
+                logger?.warning("the state after entry \(source.last.index) is set aside in \(store.replacedStatePath)")
+            } catch {
+                logger?.warning("the state after entry \(source.last.index) could not be set aside: \(error)")
+            }
+        }
+    }
+
+    private func enqueue(_ work: @escaping @Sendable (_ number: UInt64) -> Void) {
+        let number = state.withLock { state in
+            state.newest += 1
+            return state.newest
+        }
+        let job = Block { work(number) }
         state.withLock { if !$0.hasStopped { $0.waiting[number] = job } }
         builds.post(
             Block { [self] in
@@ -78,18 +95,23 @@ final class SnapshotBuilder: Sendable {
     }
 
     private func write(
-        _ number: UInt64, _ front: [UInt8], _ view: StateSnapshot, _ describe: (UInt64, UInt32) -> SnapshotManifest
+        _ number: UInt64, _ id: SnapshotID, _ source: Source, begin: () throws -> any SnapshotWriter
     ) throws -> SnapshotManifest {
         try check(number)
-        let writer = try store.begin(.own)
+        // The sessions come before the state. The manifest says where the state begins.
+        let front = source.sessions.encoded
+        let writer = try begin()
         do {
             if !front.isEmpty { try writer.write(front[...]) }
-            try view.write { bytes in
+            try source.view.write { bytes in
                 try check(number)
                 try writer.write(bytes)
             }
             try check(number)
-            let manifest = describe(writer.byteCount, writer.checksum)
+            let manifest = SnapshotManifest(
+                id: id, last: source.last, configuration: source.configuration, configurationID: source.configurationID,
+                bootstrap: source.clusterGenerationID, byteCount: writer.byteCount, checksum: writer.checksum,
+                sessionBytes: UInt64(front.count))
             try writer.commit(manifest)
             return manifest
         } catch {

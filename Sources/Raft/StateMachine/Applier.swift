@@ -292,31 +292,42 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             return
         }
         do {
-            // A recorded witness gets no commands, so what it has applied before is out of date.
-            let isEmpty = settings.environment.isWitness && configuration.configuration.isWitness(settings.id)
-            let version = configuration.configuration.policy.applicationVersion
-            let form = settings.environment.dataForm
-            let known = clusterVersion
-            // A state with objects is encoded at once.
-            func take() throws -> StateSnapshot {
-                try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
-            }
-            let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
-            let view = StateSnapshot { [traps] sink in
-                try traps.runOnState(.savingState) {
-                    guard let form else { return try state.write(to: sink) }
-                    try form.using({ known }, { try state.write(to: sink) })
-                }
-            }
-            let sessions = isEmpty ? SessionTable() : sessions.table
-            builder.build(
-                id, of: view, sessions: sessions, through: lastAppliedID, configuration: configuration.configuration,
-                configurationID: configuration.id, clusterGenerationID: clusterGenerationID, node)
+            builder.build(id, of: try snapshotSource(configuration.configuration, configuration.id), node)
         } catch {
             node.post(
                 .snapshotFailed(
                     id, RaftError(.snapshotFailed, "the state machine could not take a view of its state: \(error)")))
         }
+    }
+
+    private func snapshotSource(_ configuration: ClusterConfiguration, _ id: LogID) throws -> SnapshotBuilder.Source {
+        // A recorded witness gets no commands, so what it has applied before is out of date.
+        let isEmpty = settings.environment.isWitness && configuration.isWitness(settings.id)
+        let version = configuration.policy.applicationVersion
+        let form = settings.environment.dataForm
+        let known = clusterVersion
+        // A state with objects is encoded at once.
+        func take() throws -> StateSnapshot {
+            try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
+        }
+        let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
+        let view = StateSnapshot { [traps] sink in
+            try traps.runOnState(.savingState) {
+                guard let form else { return try state.write(to: sink) }
+                try form.using({ known }, { try state.write(to: sink) })
+            }
+        }
+        let sessions = isEmpty ? SessionTable() : sessions.table
+        return SnapshotBuilder.Source(
+            view: view, sessions: sessions, last: lastAppliedID, configuration: configuration, configurationID: id,
+            clusterGenerationID: clusterGenerationID)
+    }
+
+    /// Keeps an application's state before a repair replaces it. Clients may have got replies from it.
+    private func setStateAside(for replacement: SnapshotManifest) {
+        guard let configuration, let source = try? snapshotSource(configuration.configuration, configuration.id)
+        else { return }
+        builder?.setAside(replacement.id, of: source, logger: logger)
     }
 
     /// Drops the runs that are waiting. The log will not hold their entries any more, so their callers get an error at
@@ -340,6 +351,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         guard failure == nil, !isClosed else { return }
         let repair = digester.beginRepair(through: manifest.last, in: self)
         guard failure == nil else { return }
+        if gate.isOutvoted, settings.environment.isApplication { setStateAside(for: manifest) }
         do {
             var contents = SnapshotContents(try result.get())
             try restore(&contents, through: manifest.last, isStart: false)

@@ -6,6 +6,16 @@ struct StateComparison: Sendable {
     private struct Row: Sendable {
         let index: LogIndex
         var digests: [(member: NodeID, value: UInt64)] = []
+
+        func digest(of member: NodeID) -> UInt64? { digests.first { $0.member == member }?.value }
+
+        /// The digest that a majority of `voters` has. One member alone is no majority.
+        func majority(of voters: [NodeID]) -> UInt64? {
+            digests.map(\.value).first { value in
+                let group = digests.filter { $0.value == value }.map(\.member)
+                return group.count > 1 && 2 * group.count(where: voters.contains) > voters.count
+            }
+        }
     }
 
     private static let maximumCount = 16
@@ -25,14 +35,26 @@ struct StateComparison: Sendable {
     /// outvotes nobody.
     func losingDigest(of member: NodeID, voters: [NodeID]) -> StateDigest? {
         for row in rows.reversed() {
-            guard let own = row.digests.first(where: { $0.member == member })?.value else { continue }
-            for (_, value) in row.digests {
-                let group = row.digests.filter { $0.value == value }.map(\.member)
-                guard group.count > 1, 2 * group.count(where: voters.contains) > voters.count else { continue }
-                return value == own ? nil : StateDigest(index: row.index, value: own)
-            }
+            guard let own = row.digest(of: member), let majority = row.majority(of: voters) else { continue }
+            return majority == own ? nil : StateDigest(index: row.index, value: own)
         }
         return nil
+    }
+
+    /// The members that differ from the leader, if no state has a majority. That is known only for an entry after which every
+    /// voter has reported: a silent one might agree with anybody.
+    func dissenters(from leader: NodeID, voters: [NodeID]) -> [TieBreak.Verdict] {
+        for row in rows.reversed() {
+            guard row.majority(of: voters) == nil else { return [] }
+            guard row.digests.count > 1, voters.allSatisfy({ row.digest(of: $0) != nil }),
+                let own = row.digest(of: leader)
+            else { continue }
+            return differing.compactMap { member in
+                guard let value = row.digest(of: member), value != own else { return nil }
+                return TieBreak.Verdict(member: member, digest: StateDigest(index: row.index, value: value))
+            }
+        }
+        return []
     }
 
     /// Records a member's digest of its own state. The same digest may arrive more than once.

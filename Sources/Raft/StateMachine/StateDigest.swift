@@ -5,7 +5,7 @@ public struct StateDigest: Hashable, Sendable {
     /// The digest of the state.
     public var value: UInt64
     /// 0 for the state machine's own digest. Otherwise the node has taken it from a `Codable` state, and this number
-    /// stands for the program's version and types. Only digests of one scope can be compared.
+    /// stands for the programs that compute it alike. Only digests of one scope can be compared.
     package var scope: UInt32 = 0
     public init(index: LogIndex, value: UInt64) {
         self.index = index

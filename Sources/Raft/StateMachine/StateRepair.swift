@@ -22,8 +22,11 @@ extension NodeState {
         effects.add(.setGate(.outvoted))
         if snapshots.building != nil { effects.add(.abortBuild) }
         stopRelayingSnapshot(&effects)
+        let advice =
+            settings.environment.isApplication
+            ? "`apply` has changed without a new version, or is not deterministic" : "check its build and its memory"
         effects.alarm(
-            "the state of this node after entry \(digest.index) differs from that of most members; it serves nothing until the leader's snapshot has replaced it. If this happens again, check its build and its memory"
+            "the state of this node after entry \(digest.index) differs from that of most members; it serves nothing until the leader's snapshot has replaced it. If this happens again, \(advice)"
         )
     }
 
@@ -36,19 +39,27 @@ extension NodeState {
     func isRepaired(by manifest: SnapshotManifest) -> Bool { neededState.map { manifest.last.index >= $0 } ?? false }
 
     /// Records the snapshot that replaces the state, and lets all earlier ones go.
+    ///
+    /// An application keeps them until it has restored the new one, which another release of the program may have written. The
+    /// server needs their room for the restore.
     mutating func recordRepair(_ manifest: SnapshotManifest, _ effects: inout Effects) {
         repair = .installing(manifest.id)
+        let keepsEarlier = settings.environment.isApplication
         if let own = snapshots.newest, own.last == manifest.last, own.id != manifest.id {
             snapshots.noteDamage(own.id)
-            effects.add(.discardSnapshot(own.id))
+            if !keepsEarlier { effects.add(.discardSnapshot(own.id)) }
         }
         record(manifest)
         snapshots.mayPurge(through: manifest.last.index)
-        effects.add(.pruneSnapshots(endingBefore: manifest.last.index))
+        if !keepsEarlier { effects.add(.pruneSnapshots(endingBefore: manifest.last.index)) }
     }
 
     mutating func endRepair(_ effects: inout Effects) {
         repair = nil
+        if settings.environment.isApplication, let restored = snapshots.newest {
+            // The store keeps its newest snapshot, so this also removes an own one of the same entry.
+            effects.add(.pruneSnapshots(endingBefore: restored.last.index.next))
+        }
         let newest = digests.newest
         digests = LocalDigests()
         // The digest of a `Codable` state follows later, so this one is of the replaced state.
@@ -60,12 +71,13 @@ extension NodeState {
 }
 
 extension LeaderRules {
-    /// The digest with which a member has lost against a majority of the voters; nil if there is none.
+    /// The digest with which a member has lost against a majority of the voters, or in a ``TieBreak``; nil if there is none.
     func losingDigest(of member: NodeID, _ state: borrowing NodeState) -> StateDigest? {
         guard let comparison = verdicts(about: member, state), let configuration = state.membership.current else {
             return nil
         }
-        return comparison.losingDigest(of: member, voters: configuration.voters.filter { !configuration.isWitness($0) })
+        if let verdict = tieBreak.verdict, verdict.member == member { return verdict.digest }
+        return comparison.losingDigest(of: member, voters: configuration.votersWithState)
     }
 
     /// The comparison that may outvote a member; nil if none has found a difference.
@@ -78,6 +90,7 @@ extension LeaderRules {
     /// Sends a snapshot to each peer that asks for one, and notices if this node needs one. Called once per heartbeat.
     mutating func repairStates(_ state: inout NodeState, _ effects: inout Effects) {
         if let digest = losingDigest(of: state.me, state) { state.noteOutvoted(digest, &effects) }
+        breakTie(state, &effects)
         for at in progress.indices {
             guard let needed = progress[at].facts.neededState, needed <= state.applyOrdered else { continue }
             let (peer, now) = (progress[at].peer, state.now)

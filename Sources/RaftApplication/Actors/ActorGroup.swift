@@ -156,6 +156,7 @@ extension ActorGroup {
     private var codedState: CodedState? {
         guard var state = CodedState.of(PlainValue()) else { return nil }
         state.value = self
+        state.actors = ActorStates(catalog: catalog, tables: tables)
         for type in catalog.kinds.flatMap({ $0.type.storedTypes }) { state.include(type) }
         return state
     }

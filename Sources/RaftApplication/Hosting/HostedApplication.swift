@@ -153,6 +153,7 @@ extension HostedApplication {
 
     private var codedState: CodedState? {
         guard var state = CodedState.of(application) else { return nil }
+        state.spanReleases(at: context.clusterVersion)
         state.value = DigestedApplication(state: state.value, context: ContextCopy(context))
         state.include(TimerTable<Machine.Timer>.Record.self)
         state.include(PendingEffects<Machine.Effect>.Record.self)

@@ -26,6 +26,9 @@ extension GroupList {
             replica.isLacking = status.lackingGroups.contains(name)
             replica.problem = failures[name]?.message
             node?.withStatus { replica.add($0) }
+            if replica.problem == nil, node?.gate.isOutvoted == true {
+                replica.problem = "the state on host \(host.id) differs, and waits for the leader's snapshot"
+            }
             replica.problem = replica.problem ?? nodes[name]?.problem ?? status.misplaced[name]
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"

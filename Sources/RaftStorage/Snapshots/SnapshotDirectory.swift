@@ -173,6 +173,19 @@ public final class SnapshotDirectory: SnapshotStore {
     }
 }
 
+extension SnapshotDirectory: ReplacedStateStore {
+    private static let replacedName = "replaced"
+
+    package var replacedStatePath: String { path + "/" + Self.replacedName }
+
+    /// The folder exists, because it holds the replacement.
+    package func beginReplacedState() throws -> any SnapshotWriter {
+        try SnapshotFileWriter(
+            temporary: Self.temporaryName(.own), in: path, fileSystem: fileSystem, lock: try directory.locked(),
+            name: { _ in Self.replacedName }, onCommit: { _ in })
+    }
+}
+
 extension SnapshotDirectory {
     /// Reads the manifests of the snapshots in a data directory, newest first. Changes nothing; the node may be
     /// running.

@@ -82,6 +82,12 @@ extension LeaderRules {
         {
             return false
         }
+        // A tie is broken at a heartbeat, and only while every voter answers.
+        if state.settings.breaksTies, let differing = verdicts(about: state.me, state)?.differing,
+            progress.contains(where: { differing.contains($0.peer) }), !progress.contains(where: { isAway($0, state) })
+        {
+            return false
+        }
         let last = state.log.last.index
         guard let configuration = state.membership.current, state.commitIndex == last, state.durableIndex == last,
             !configuration.isJoint, state.membership.leaseWindow == nil, state.logShortage == nil, !state.isStopping,

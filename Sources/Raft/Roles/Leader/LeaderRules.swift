@@ -18,6 +18,7 @@ struct LeaderRules: RoleRules {
     var pushes: [SnapshotPush] = []
     var states = StateComparison()
     var codedStates = CodedStateComparison()
+    var tieBreak = TieBreak()
     var survey = ReachSurvey()
     /// Nil if this leader never rests.
     var rest: Rest?

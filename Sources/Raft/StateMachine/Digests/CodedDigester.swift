@@ -9,11 +9,13 @@ final class CodedDigester: Sendable {
     /// Counts the states that were replaced. Reports are made under this lock, so none of an earlier state comes later.
     private let epoch = Locked(0)
     private let applicationVersion: UInt32
+    private let differsOnPurpose: Bool
     private let builder: SnapshotBuilder?
 
     init(_ settings: Configuration, builder: SnapshotBuilder?) {
         progress = Locked((DigestPace(isShared: settings.environment.share != nil), false))
         applicationVersion = settings.applicationVersion
+        differsOnPurpose = settings.acceptsChangedReplay
         self.builder = builder
     }
 
@@ -56,7 +58,7 @@ final class CodedDigester: Sendable {
         }
         if let coded {
             var digest = StateDigest(index: index, value: coded.value)
-            digest.scope = state.scope(applicationVersion: applicationVersion)
+            digest.scope = state.scope(applicationVersion: applicationVersion, differsOnPurpose: differsOnPurpose)
             report(digest)
         }
         progress.withLock { [cost = coded?.cost ?? spent] in ($0.pace.cost, $0.isBusy) = (cost, false) }

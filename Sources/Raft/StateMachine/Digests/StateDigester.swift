@@ -12,9 +12,8 @@ struct StateDigester {
         fileprivate let outvoted: CodedState?
     }
 
-    /// Beyond these limits a repair does not name the field.
+    /// Beyond this limit a repair does not name the field.
     private static let maximumEntryCount: UInt64 = 50_000
-    private static let maximumCost = 1_000_000
 
     /// Nil if the state is not `Codable`, or the settings forbid hashing it.
     private let coded: CodedDigester?
@@ -90,19 +89,13 @@ struct StateDigester {
         return CodedState.of(applier.machine)
     }
 
-    /// Logs the path, but not the values, which may be secret.
     private func logDifference(from outvoted: CodedState, in applier: isolated some ApplierContext) {
         guard let new = CodedState.of(applier.machine) else { return }
         let logger = applier.logger
         let index = applier.lastAppliedID.index
-        let limit = Self.maximumCost
         applier.builder?.betweenBuilds {
-            guard let own = try? CodedDigest(of: outvoted.value, keepsParts: true, while: { $0 <= limit }),
-                let other = try? CodedDigest(of: new.value, keepsParts: true, while: { $0 <= limit }),
-                let path = own.firstDifference(from: other)?.path.drop(while: { $0 == "." })
-            else { return }
-            let field = path.isEmpty ? "its value" : String(path.prefix(400).filter { !$0.isNewline })
-            logger?.error("the replaced state differed from the leader's after entry \(index), first in \(field)")
+            guard let place = outvoted.difference(from: new) else { return }
+            logger?.error("the replaced state differed from the leader's after entry \(index), \(place)")
         }
     }
 }

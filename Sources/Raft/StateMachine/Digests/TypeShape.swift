@@ -2,6 +2,9 @@
 package final class TypeShape: Sendable {
     /// A digest of the names of all properties and cases. It changes when a program gains one.
     let signature: UInt64
+    /// A digest of only those names on which a ``CodedDigest`` can depend, although they are not stored: beside a set or a
+    /// dictionary, the name of a property decides whether its order counts. See ``orderedProperties``.
+    let orderSignature: UInt64
     /// Whether a copy of a value may change together with the original.
     let holdsObjects: Bool
     /// Whether it is a collection whose order may differ from process to process.
@@ -44,18 +47,22 @@ package final class TypeShape: Sendable {
     private init(_ root: Any.Type) {
         var (waiting, seen) = ([root], Set<ObjectIdentifier>())
         var (signature, holdsObjects) = (UInt64(0), false)
+        var orderSignature: UInt64 = 0
         while seen.count < Self.maximumTypeCount, let type = waiting.popLast() {
             guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
             if [.object, .existential, .constrainedExistential].contains(TypeField.Kind(of: type)) {
                 holdsObjects = true
                 guard type is any Encodable.Type else { continue }
             }
-            for field in Self.contents(of: type) {
+            let fields = Self.contents(of: type)
+            for name in Self.namesDecidingOrder(among: fields) { orderSignature &+= StableHash.of(name) }
+            for field in fields {
                 signature = StableHash.mix(signature, StableHash.of(field.name))
                 waiting.append(field.type)
             }
         }
         self.signature = signature
+        self.orderSignature = orderSignature
         self.holdsObjects = holdsObjects || !waiting.isEmpty
         isUnordered = Self.isUnordered(root)
         let properties = [.structure, .object].contains(TypeField.Kind(of: root)) ? TypeField.all(of: root) : []
@@ -72,6 +79,21 @@ package final class TypeShape: Sendable {
             return [TypeField(name: "", type: element(sequence))]
         }
         return valueModules.contains(module) ? [] : TypeField.all(of: type)
+    }
+
+    private static func namesDecidingOrder(among fields: [TypeField]) -> [String] {
+        guard fields.contains(where: { isUnordered($0.type) }) else { return [] }
+        return fields.filter { !isUnordered($0.type) && !isSingleValue($0.type) }.map(\.name)
+    }
+
+    private static func isSingleValue(_ type: Any.Type) -> Bool {
+        if TypeField.Kind(of: type) == .optional {
+            return TypeField.all(of: type).allSatisfy { isSingleValue($0.type) }
+        }
+        // A case without a value has the type `Void`.
+        if type == Void.self || type == Bool.self || type == String.self || type is any Numeric.Type { return true }
+        let name = _typeName(type).split(separator: ".")
+        return name.count == 2 && valueModules.contains(name[0]) && ["Date", "UUID"].contains(name[1])
     }
 
     private static func isUnordered(_ type: Any.Type) -> Bool {
