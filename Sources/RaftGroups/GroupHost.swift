@@ -86,6 +86,9 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     /// Replays the replicas for which `check` returns one. Call it before the start; it blocks.
     package func tryProgram(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) { try factory.tryProgram(check) }
 
+    /// Runs a `Rehearsal` of the replicas for which `check` returns one. Call it before the start; it blocks.
+    package func rehearse(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) { try factory.rehearse(check) }
+
     /// Starts all replicas. One that cannot start stays stopped, and does not hold up the others.
     package func start(_ hooks: HostHooks<Machine> = HostHooks(), _ done: @escaping @Sendable () -> Void) {
         supervisor.post(.start(hooks, done: done))

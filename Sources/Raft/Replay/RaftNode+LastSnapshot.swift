@@ -1,4 +1,10 @@
 extension RaftNode {
+    /// For a host that stops: makes a snapshot, but keeps the log before it for a ``Rehearsal``.
+    package func makeLastSnapshot(_ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
+        settings.environment.replayCheck?.state.withLock { $0.isStopping = true }
+        triggerSnapshot { done($0) }
+    }
+
     /// Calls `stop` once, after a snapshot if that is cheap. The next program then has little to replay.
     ///
     /// A program that is newer than the cluster makes none. It may be taken back, and the earlier one would inherit its

@@ -6,6 +6,9 @@ package struct ReplayMark: Equatable, Sendable {
     /// Tells programs of one version apart. Empty if it is not known.
     package var build: String
     package var state: StateFingerprint
+    /// The program has applied all entries after this one itself. Earlier ones may have been applied by a build that treats them
+    /// differently, or on another member. Nil before 0.6.0.
+    package var origin: LogIndex?
 
     package init(entry: LogID, version: UInt32, build: String = "", state: StateFingerprint) {
         self.build = build
@@ -28,6 +31,8 @@ package final class ReplayCheck: Sendable {
         /// Whether the state was then small enough for a snapshot at a clean stop.
         var isSmall = false
         var isStopping = false
+        /// See ``ReplayMark/origin``.
+        var origin: LogIndex?
         var compared: LogID?
     }
 
@@ -49,6 +54,14 @@ package final class ReplayCheck: Sendable {
         self.fingerprint = fingerprint
         self.save = save
     }
+
+    /// Whether this build has made the earlier mark.
+    func isOfSameProgram(version: UInt32) -> Bool {
+        !build.isEmpty && earlier?.build == build && earlier?.version == version
+    }
+
+    /// Whether the snapshot of a clean stop was requested.
+    var isStopping: Bool { state.withLock { $0.isStopping } }
 
     /// Nil if the build is not known, and in a trial without a node.
     var stamp: ProgramStamp? { program.withLock { $0 } }

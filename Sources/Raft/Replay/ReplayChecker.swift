@@ -24,10 +24,7 @@ struct ReplayChecker {
     }
 
     /// Whether this build has made the earlier mark.
-    private var isSameProgram: Bool {
-        guard let mark = check.earlier else { return false }
-        return !check.build.isEmpty && check.build == mark.build && version == mark.version
-    }
+    private var isSameProgram: Bool { check.isOfSameProgram(version: version) }
 
     /// Whether this build has written a snapshot.
     func isOfThisProgram(_ contents: borrowing SnapshotContents) -> Bool { check.stamp?.isOn(contents.id) ?? false }
@@ -40,6 +37,9 @@ struct ReplayChecker {
     /// - Throws: if the program must not start.
     func begin(_ start: ApplierStart, firstTrap: LogIndex?, in applier: isolated some ApplierContext) throws(RaftError)
     {
+        let restored = applier.lastAppliedID.index
+        let inherited = isSameProgram ? check.earlier?.origin : nil
+        check.state.withLock { $0.origin = min(inherited ?? restored, restored) }
         let comparesLater = mayCompareLater(start, in: applier)
         if let mark = check.earlier, try canReplay(to: mark, start, firstTrap: firstTrap, in: applier) {
             if comparesLater {
@@ -153,6 +153,7 @@ struct ReplayChecker {
     func markState(isReplaced: Bool = false, in applier: isolated some ApplierContext) {
         guard applier.failure == nil else { return }
         let entry = applier.lastAppliedID
+        if isReplaced { check.state.withLock { $0.origin = entry.index } }
         let lastMarked = check.state.withLock { exchange(&$0.marked, with: entry) }
         guard lastMarked != entry || isReplaced else { return }
         // A state in files is not replayed.
@@ -160,7 +161,9 @@ struct ReplayChecker {
         let valueCount = state?.valueCount ?? .max
         check.state.withLock { $0.isSmall = valueCount <= ReplayCheck.maximumValueCount }
         guard let state, !state.fields.isEmpty, entry != .zero else { return }
-        check.save(ReplayMark(entry: entry, version: version, build: check.build, state: state))
+        var mark = ReplayMark(entry: entry, version: version, build: check.build, state: state)
+        mark.origin = check.state.withLock { $0.origin }
+        check.save(mark)
     }
 }
 

@@ -16,6 +16,21 @@ package struct TrialReplay {
     /// The snapshot with which the longest replay begins; nil for the empty state.
     package var oldest: SnapshotManifest? { recovery.log.purged == .zero ? nil : recovery.snapshots.last }
 
+    /// Like ``oldest``, but not before an entry. The newest snapshot if all are before it.
+    func oldest(notBefore index: LogIndex) -> SnapshotManifest? {
+        index == 0 ? oldest : recovery.snapshots.last { $0.last.index >= index } ?? newest
+    }
+
+    func applicationVersion(after index: LogIndex) -> UInt32 {
+        recovery.configurations.last { $0.id.index <= index }?.configuration.policy.applicationVersion ?? 0
+    }
+
+    /// Reads the whole snapshot. The empty state is always intact.
+    package func isIntact(_ snapshot: SnapshotManifest?) -> Bool {
+        guard let snapshot else { return true }
+        return (try? store.reader(of: snapshot.id).verify()) != nil
+    }
+
     /// Returns the state after `end`, and the warnings of the start.
     package func run<Machine: StateMachine>(
         _ machine: sending Machine, from snapshot: SnapshotManifest?, through end: LogIndex, settings: Configuration

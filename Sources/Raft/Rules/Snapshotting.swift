@@ -142,6 +142,10 @@ enum Snapshotting {
     private static func purge(_ state: inout NodeState, held: LogIndex?, lagging: LogIndex?, _ effects: inout Effects) {
         var target = min(state.snapshots.purgeable, state.lastApplied)
         guard target > state.log.purged.index else { return }
+        // The next build may rehearse these entries. Its start purges them.
+        if state.settings.environment.isApplication, state.settings.environment.replayCheck?.isStopping == true {
+            return
+        }
         if let lagging, lagging < target {
             // Once per snapshot, and not after each of the peer's answers: a purge is a write to the log.
             if state.snapshots.isPurgedInPart { return }

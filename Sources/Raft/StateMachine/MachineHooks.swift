@@ -13,17 +13,25 @@ public struct MachineHooks<Machine: StateMachine> {
     package let forEachAddedField: (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void
     /// What a failed test shows for a command.
     package let shownCommand: (Machine.Command) -> any Sendable
+    /// The versions at which the state machine migrates its state by itself.
+    package let migrationVersions: () -> [UInt32]
+    /// Migrates a state that nobody uses to the version of the settings, and returns what is wrong with the result.
+    package let rehearseMigrations: (Machine, _ after: UInt32, Configuration) -> String?
 
     package init(
         codedState: @escaping (Machine) -> CodedState?,
         programState: @escaping (Machine) -> any StateMachine,
         forEachAddedField: @escaping (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void,
-        shownCommand: @escaping (Machine.Command) -> any Sendable
+        shownCommand: @escaping (Machine.Command) -> any Sendable,
+        migrationVersions: @escaping () -> [UInt32],
+        rehearseMigrations: @escaping (Machine, _ after: UInt32, Configuration) -> String?
     ) {
         self.codedState = codedState
         self.programState = programState
         self.forEachAddedField = forEachAddedField
         self.shownCommand = shownCommand
+        self.migrationVersions = migrationVersions
+        self.rehearseMigrations = rehearseMigrations
     }
 }
 

@@ -149,7 +149,8 @@ extension ActorGroup {
     @_documentation(visibility: internal)
     public static var machineHooks: MachineHooks<Self>? {
         MachineHooks(
-            codedState: { $0.codedState }, programState: { $0 }, forEachAddedField: { _, _ in }, shownCommand: { $0 })
+            codedState: { $0.codedState }, programState: { $0 }, forEachAddedField: { _, _ in }, shownCommand: { $0 },
+            migrationVersions: { [] }, rehearseMigrations: { _, _, _ in nil })
     }
 
     /// The tables look like objects and hide their types, but are values. So this begins with the description of a plain value.

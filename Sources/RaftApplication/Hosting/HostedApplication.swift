@@ -148,7 +148,9 @@ extension HostedApplication {
     public static var machineHooks: MachineHooks<Self>? {
         MachineHooks(
             codedState: { $0.codedState }, programState: { $0.application },
-            forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue })
+            forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue },
+            migrationVersions: { Machine.migrations.map(\.version) },
+            rehearseMigrations: { $0.application.faultOfMigrations(after: $1, $2) })
     }
 
     private var codedState: CodedState? {

@@ -121,18 +121,24 @@ final class GroupServer<Node: ServingNode>: Sendable {
             waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop)
     }
 
-    /// Closes everything if the program does not fit the data.
     private func tryProgram() async throws(RaftError) {
+        try await checkData { [host, replays] in
+            try host.loadSkippedEntries()
+            try host.tryProgram { replays.trial(of: $0, version: host.template.applicationVersion) }
+        }
+    }
+
+    /// Runs a check on the disk's thread, and closes everything if the program does not fit the data.
+    private func checkData(_ check: @escaping @Sendable () throws -> Void) async throws(RaftError) {
         let refusal: RaftError? = await withCheckedContinuation { tried in
             disk.post(
-                Block { [host, replays] in
-                    do throws(RaftError) {
-                        try host.loadSkippedEntries()
-                        try host.tryProgram { replays.trial(of: $0, version: host.template.applicationVersion) }
+                Block { [host] in
+                    do {
+                        try check()
                         tried.resume(returning: nil)
                     } catch {
                         host.log.close()
-                        tried.resume(returning: error)
+                        tried.resume(returning: RaftError(error, or: .stateMachine))
                     }
                 })
         }
@@ -158,6 +164,10 @@ final class GroupServer<Node: ServingNode>: Sendable {
             }
             await shared.close()
             throw error
+        }
+        // Last, because the comparison of types names a mistake more exactly.
+        try await checkData { [host, replays] in
+            try host.rehearse { replays.rehearsal(of: $0, version: host.template.applicationVersion) }
         }
         check.accept()
         wire.serve(HostMethods.release, check.serve)

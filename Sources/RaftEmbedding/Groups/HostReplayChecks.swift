@@ -29,6 +29,11 @@ struct HostReplayChecks: Sendable {
         return ReplayCheck(earlier: mark, build: build, fingerprint: StateFingerprint.of) { _ in }
     }
 
+    /// Like ``trial(of:version:)``, but also for a replica without a recorded state, which may still have migrations ahead.
+    func rehearsal(of replica: Incarnation, version: UInt32) -> ReplayCheck? {
+        marks.mark(of: replica) == nil ? check(of: replica) : trial(of: replica, version: version)
+    }
+
     /// Waits for the disk.
     func flush(for log: SharedLog) {
         do { try marks.flush { log.header(of: $0) != nil } } catch {

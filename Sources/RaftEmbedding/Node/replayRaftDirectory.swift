@@ -24,14 +24,14 @@ extension RaftReplay where Machine: Application {
 /// Tries this program on a copy of a node's data directory, without a cluster. Changes no data, and blocks until it is done.
 ///
 /// It restores the newest snapshot. Then it replays as much of the log as the directory allows, and compares the result with
-/// the state that the earlier program has recorded.
+/// the state that the earlier program has recorded. At last it runs an application's pending migrations on a state of their own.
 ///
 /// - Parameters:
 ///   - directory: that of a stopped node, or a copy of it.
 ///   - group: the group to replay, if the directory is a host's.
 ///   - configure: as for the node. It must set the program's `Configuration.applicationVersion`.
-///   - machine: returns the state before the first command. Called up to twice.
-/// - Throws: `RaftError.Code.stateMachine` with the snapshot, entry or fields at which the program fails;
+///   - machine: returns the state before the first command. Called up to three times.
+/// - Throws: `RaftError.Code.stateMachine` with the snapshot, entry, fields or migration at which the program fails;
 ///   `RaftError.Code.wrongDirectory`, also for a version that is too old; `RaftError.Code.corrupt`;
 ///   `RaftError.Code.storage`.
 @discardableResult
@@ -63,6 +63,9 @@ public func replayRaftDirectory<Machine: StateMachine>(
     settings.environment.replayCheck = check
     let (state, warnings) = try replay.run(
         machine(), from: replay.oldest, through: replay.last.index, settings: settings)
+    try Rehearsal<Machine>(replay, settings: settings, logger: nil).runMigrations(after: replay.last.index) {
+        machine()
+    }
     return RaftReplay(
         state: state, entryCount: Int(clamping: replay.last.index.rawValue - (replay.oldest?.last.index.rawValue ?? 0)),
         comparedEntry: check.compared, warnings: warnings)

@@ -28,7 +28,7 @@ struct LastSnapshots<Machine: StateMachine>: Sendable {
 
     private func make(_ rest: ArraySlice<PublishedReplica<Machine>>) {
         guard let group = rest.first, isAwaited else { return finish() }
-        group.node.triggerSnapshot { result in
+        group.node.makeLastSnapshot { result in
             group.reads.post(
                 Block {
                     // Otherwise only a purge removes old snapshots, and a short log is not purged.

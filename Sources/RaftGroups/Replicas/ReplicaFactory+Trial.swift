@@ -1,3 +1,4 @@
+internal import Logging
 internal import Raft
 internal import RaftStorage
 
@@ -9,39 +10,52 @@ extension ReplicaFactory {
     /// A replica's own start would find the same. But other groups could have raised their versions by then, and neither
     /// program could run all of them.
     func tryProgram(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) {
-        var names = Set<String>()
-        for (replica, header) in log.contents.replicas where names.insert(header.name).inserted {
-            guard !memory[isOutdated: replica], !memory[isOutvoted: replica], let check = check(replica),
-                let reason = objection(to: replica, of: header.name, check)
-            else { continue }
-            throw RaftError(
-                reason.code, "host \(id) does not start, because of group \(header.name): \(reason.message)")
+        try forEachReplica(check) { name, replay, check throws(RaftError) in try replayLog(of: name, replay, check) }
+    }
+
+    /// Runs the ``Rehearsal`` of each replica. Call it before the start; it blocks.
+    func rehearse(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) {
+        guard Machine.machineHooks != nil else { return }
+        try forEachReplica(check) { name, replay, check throws(RaftError) in
+            let rehearsal = Rehearsal<Machine>(replay, settings: configuration(of: name), logger: logger)
+            try rehearsal.run(after: check) { try makeMachine(name) }
         }
     }
 
-    /// Why the program does not fit a replica. Damage is no objection, because it stops only that replica.
-    private func objection(to replica: Incarnation, of name: String, _ check: ReplayCheck) -> RaftError? {
-        let store = ReplicaStore(log, replica)
-        let snapshots = log.snapshots(of: replica)
+    /// Leaves out the replicas with damage or with a trap in their state, because either stops only that replica.
+    private func forEachReplica(
+        _ check: (Incarnation) -> ReplayCheck?, _ body: (String, TrialReplay, ReplayCheck) throws(RaftError) -> Void
+    ) throws(RaftError) {
+        var names = Set<String>()
+        for (replica, header) in log.contents.replicas where names.insert(header.name).inserted {
+            guard !memory[isOutdated: replica], !memory[isOutvoted: replica], let check = check(replica),
+                template.environment.traps?.stops(context.cluster(ofGroup: header.name)) != true
+            else { continue }
+            let store = ReplicaStore(log, replica)
+            guard let replay = try? TrialReplay(log: store, recovered: store.open(), store: log.snapshots(of: replica))
+            else { continue }
+            do { try body(header.name, replay, check) } catch {
+                throw RaftError(
+                    error.code, "host \(id) does not start, because of group \(header.name): \(error.message)")
+            }
+        }
+    }
+
+    private func replayLog(of name: String, _ replay: TrialReplay, _ check: ReplayCheck) throws(RaftError) {
         var settings = configuration(of: name)
-        // Such a trap stops only this replica, too.
-        guard settings.environment.traps?.stops(settings.cluster) != true else { return nil }
         settings.environment.replayCheck = check
-        guard let replay = try? TrialReplay(log: store, recovered: store.open(), store: snapshots) else { return nil }
         guard replay.applicationVersion <= settings.applicationVersion else {
-            return RaftError(
+            throw RaftError(
                 .wrongDirectory,
                 "it has version \(replay.applicationVersion), and this program \(settings.applicationVersion); start the newer program"
             )
         }
-        if let newest = replay.newest, (try? snapshots.reader(of: newest.id).verify()) == nil { return nil }
-        guard let machine = try? makeMachine(name) else { return nil }
+        guard replay.isIntact(replay.newest), let machine = try? makeMachine(name) else { return }
         do throws(RaftError) {
             var state = try replay.run(machine, from: replay.newest, through: .zero, settings: settings).state
             try? state.close()
-            return nil
         } catch {
-            return error.code == .stateMachine ? error : nil
+            if error.code == .stateMachine { throw error }
         }
     }
 }

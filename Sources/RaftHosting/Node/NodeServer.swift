@@ -25,7 +25,7 @@ package final class NodeServer: Sendable {
     package let snapshot: SnapshotManifest?
     package let transport: TLSTransport
 
-    private let log: SegmentedLog
+    let log: SegmentedLog
     private let snapshots: SnapshotDirectory
     package let rejoiner: Rejoiner
     let replayMark: ReplayMarkFile

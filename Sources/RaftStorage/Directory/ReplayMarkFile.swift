@@ -4,6 +4,8 @@ package import Raft
 package final class ReplayMarkFile: Sendable {
     /// Another way to hash needs another title.
     private static let title = Array("RAFTAPL1".utf8)
+    /// Stored among the fields of the state, where earlier releases ignore a name that they do not compute.
+    private static let originField = "(origin)"
 
     private let path: String
     private let incarnation: Incarnation
@@ -41,6 +43,7 @@ package final class ReplayMarkFile: Sendable {
             let name = try text()
             mark.state.fields[name] = try rest.take(UInt64.self)
         }
+        mark.origin = mark.state.fields.removeValue(forKey: originField).map { LogIndex($0) }
         return (incarnation, mark)
     }
 
@@ -62,7 +65,9 @@ package final class ReplayMarkFile: Sendable {
         bytes.put(mark.version)
         bytes.put(UInt32(mark.build.utf8.count))
         bytes += mark.build.utf8
-        for (name, hash) in mark.state.fields.sorted(by: { $0.key < $1.key }) {
+        var fields = mark.state.fields
+        fields[originField] = mark.origin?.rawValue
+        for (name, hash) in fields.sorted(by: { $0.key < $1.key }) {
             bytes.put(UInt32(name.utf8.count))
             bytes += name.utf8
             bytes.put(hash)

@@ -15,7 +15,7 @@ package struct ServingMarks: Sendable {
     }
 
     /// Why a recovery must not use this directory's snapshots; nil if it may.
-    var doubtAboutSnapshots: RaftError? {
+    package var doubtAboutSnapshots: RaftError? {
         do throws(RaftError) {
             guard try fileSystem.kind(of: directory) == .directory, try fileSystem.kind(of: outvoted) != nil else {
                 return nil
