@@ -9,6 +9,8 @@ struct DevCommand<Program: ActorProgram>: AsyncParsableCommand {
                 after a second. The hosts log and print to DIR/node-N.log. Clients and `raft` find the cluster with \
                 DIR/context.json. Ctrl-C stops the cluster; the same command starts it again with its data.
 
+                The hosts are compared after each message. One that is not deterministic is named here, with its actor and field.
+
                 Of the variables of `serve`, the hosts use only \(DevHosts.inherited.joined(separator: ", ")).
                 """)
     }
@@ -24,6 +26,7 @@ struct DevCommand<Program: ActorProgram>: AsyncParsableCommand {
 
     func run() async throws {
         try Program.validate()
+        for warning in Program.ignoredVersions { Console.error(warning, prefix: "WARNING: ") }
         let layout = try DevLayout.open(data, count: nodes, basePort: basePort)
         try layout.reserve(forKinds: Program.actors.map { $0.kind })
         try await DevSupervisor(DevHosts(layout: layout, groupCount: Program.groupCount), restarts: !noRestart).run()

@@ -11,7 +11,29 @@ struct DevHosts: SupervisedCluster {
     /// Empties the settings that are meant for another cluster, such as its folder of backups.
     var variables: [String: String] {
         Console.variableNames.filter { $0.hasPrefix("RAFT_") && !Self.inherited.contains($0) }
-            .reduce(into: [:]) { $0[$1] = "" }.merging(["RAFT_CONTEXT": layout.contextFile]) { $1 }
+            .reduce(into: [:]) { $0[$1] = "" }.merging([
+                "RAFT_CONTEXT": layout.contextFile, DevRecorder.variable: callFile,
+            ]) { $1 }
+    }
+
+    private var callFile: String { layout.directory + "/calls" }
+
+    /// Compares what each call of an actor has done on the hosts.
+    func prepareWatch() throws -> @Sendable () async -> Void {
+        let emptied = try DevCallFile(callFile)
+        return {
+            var file = emptied
+            var comparison = DevComparison()
+            while (try? await Task.sleep(for: .milliseconds(100))) != nil {
+                do {
+                    for record in try file.newRecords() {
+                        if let report = comparison.add(record) { Console.error(report, prefix: "") }
+                    }
+                } catch {
+                    return Console.error("the hosts are no longer compared: \(error)", prefix: "")
+                }
+            }
+        }
     }
 
     func untilReady(node: Int?) async throws {

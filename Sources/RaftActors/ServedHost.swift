@@ -17,13 +17,19 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
 
     static func run(_ values: SettingValues) async throws {
         let plan = try ServePlan(values, defaults: Program.configure, version: Program.version)
-        let (settings, node) = (plan.process, plan.process.node)
+        let devFile = Console.environment(DevRecorder.variable)
+        var process = plan.process
+        process.node.environment.rehearsesRecentEntries = devFile == nil
+        let settings = process
+        let node = settings.node
         let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
         Program.bootstrapLogging()
         let logger = Logger(label: "raft")
         for warning in SettingValues.misspelled(Console.variableNames, for: kind, program: programName) {
             logger.warning("\(warning)")
         }
+        let recorder = try devFile.map { try DevRecorder(host: node.id, path: $0, logger: logger) }
+        let observer: @Sendable (String) -> (any ActorObserver)? = { recorder?.observer(of: $0) }
         let (untilStop, stop) = AsyncStream.makeStream(of: Void.self)
         let (hangUps, hangUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         try await withThrowingTaskGroup(of: Void.self) { tasks in
@@ -40,7 +46,7 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
                 }
             }
             defer { tasks.cancelAll() }
-            try await withActorHost(Program.self, settings, plan.host, logger: logger) { host in
+            try await withActorHost(Program.self, settings, plan.host, logger: logger, observer: observer) { host in
                 logger.notice("host \(node.id) of cluster \(node.cluster) listens on \(settings.listen)")
                 do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
                 do { try await Self.serve(host, until: untilStop, hangUps: hangUps, logger) } catch is Stop {}

@@ -15,9 +15,11 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     /// Creates a group without actors.
     public init() { self.init(index: nil) }
 
-    package init(index: Int?) {
+    package init(index: Int?, observer: (any ActorObserver)? = nil) {
         self.index = index
-        tables = catalog.kinds.map { [recentChanges] in ActorTable(of: $0.type, recentChanges: recentChanges) }
+        tables = catalog.kinds.map { [recentChanges] in
+            ActorTable(of: $0.type, recentChanges: recentChanges, observer: observer)
+        }
     }
 
     /// The number of actors of all kinds.
@@ -122,7 +124,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
                 "the snapshot is of group \(found[0]) of \(found[1]), and this is group \(place[0]) of \(place[1]); restore each group under its own name"
             )
         }
-        self = Self(index: index)
+        self = Self(index: index, observer: tables.first?.observer)
         while !reader.rest.isEmpty {
             let name = String(decoding: try reader.takeCounted(), as: UTF8.self)
             var page = ByteReader(try reader.take(count: Int(clamping: reader.take(UInt64.self))), of: "page of actors")

@@ -8,13 +8,15 @@ extension ActorTable {
     mutating func apply<Service, Message: ActorMessage>(
         _ message: Message, by handler: ActorHandler, to id: ActorID, in context: inout Context<Service>
     ) throws -> ActorHandler.Reply {
-        try change(Message.Target.self, id, in: &context) { handler.erase(message.apply(to: &$0, in: &$1)) }
+        try change(Message.Target.self, id, by: "message \(handler.name)", in: &context) {
+            handler.erase(message.apply(to: &$0, in: &$1))
+        }
     }
 
     mutating func fire<Service>(_ timer: ActorGroup<Service>.Timer, in context: inout Context<Service>) throws {
         func fire<Target: ReplicatedActor>(_ type: Target.Type) throws {
             guard birth(of: timer.id) == timer.birth, let own = timer.value as? Target.Timer else { return }
-            try change(type, timer.id, in: &context) { $0.fire(own, in: &$1) }
+            try change(type, timer.id, by: "a timer", in: &context) { $0.fire(own, in: &$1) }
         }
         try fire(target)
     }
@@ -26,7 +28,7 @@ extension ActorTable {
             let actor = ActorID(effect.id)
             guard let birth = birth(of: actor), birth <= id.index.rawValue, let own = effect.value(of: type)
             else { return }
-            try change(type, actor, in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
+            try change(type, actor, by: "gaveUp", in: &context) { $0.gaveUp(on: own, reason: reason, in: &$1) }
         }
         try giveUp(target)
     }
@@ -35,7 +37,7 @@ extension ActorTable {
         _ message: UndeliveredMessage, to id: ActorID, in context: inout Context<Service>
     ) throws {
         func tell<Target: ReplicatedActor>(_ type: Target.Type) throws {
-            try change(type, id, in: &context) { $0.undelivered(message, in: &$1) }
+            try change(type, id, by: "undelivered", in: &context) { $0.undelivered(message, in: &$1) }
         }
         if birth(of: id) != nil { try tell(target) }
     }
@@ -43,7 +45,7 @@ extension ActorTable {
     // The rare steps are functions that are not inlined, because this would else look up their types for every message.
     @inline(__always)
     private mutating func change<Service, Target: ReplicatedActor, Reply>(
-        _: Target.Type, _ id: ActorID, in outer: inout Context<Service>,
+        _: Target.Type, _ id: ActorID, by cause: @autoclosure () -> String, in outer: inout Context<Service>,
         _ body: (inout Target, inout ActorContext<Target>) -> Reply
     ) throws -> Reply {
         let cell: Cell<Target> = try cellToChange(of: id, birth: outer.entry.index.rawValue)
@@ -61,10 +63,21 @@ extension ActorTable {
         context.earlierDueTime = nil
         context.earlierMessages = nil
         outer.random = context.random
+        if observer != nil { report(cause(), of: Service.self, cell.state, reply, context) }
         if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
         if context.isRefused { outer.isMessageRefused = true }
         if context.isRemoved { remove(id) }
         return reply
+    }
+
+    @inline(never)
+    private func report<Target, Reply>(
+        _ cause: String, of service: any ActorService.Type, _ state: Target, _ reply: Reply,
+        _ context: ActorContext<Target>
+    ) {
+        observer?.actorWasCalled(in: context.entry.index) {
+            ActorOutcome(of: cause, state: state, reply: reply as? ActorHandler.Reply, context, .of(service))
+        }
     }
 
     @inline(never)

@@ -35,6 +35,7 @@ struct ActorTable: Sendable {
     }
 
     let target: any ReplicatedActor.Type
+    let observer: (any ActorObserver)?
     /// Invariant: each cell is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
     private(set) var store = ActorStore()
     private var migratedVersion: UInt32 = 0
@@ -42,9 +43,13 @@ struct ActorTable: Sendable {
     private var fault: String?
     private let recentChanges: RecentChanges
 
-    init(of target: any ReplicatedActor.Type, recentChanges: RecentChanges = RecentChanges()) {
+    init(
+        of target: any ReplicatedActor.Type, recentChanges: RecentChanges = RecentChanges(),
+        observer: (any ActorObserver)? = nil
+    ) {
         self.target = target
         self.recentChanges = recentChanges
+        self.observer = observer
     }
 
     // MARK: Reading

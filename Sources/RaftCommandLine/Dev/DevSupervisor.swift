@@ -48,6 +48,13 @@ package final class DevSupervisor<Cluster: SupervisedCluster> {
     /// - Throws: if a node does not start. All other nodes have been stopped by then.
     package func run() async throws {
         try await claimDirectory()
+        let watch = try cluster.prepareWatch()
+        // The end of this scope cancels it.
+        async let _ = watch()
+        try await supervise()
+    }
+
+    private func supervise() async throws {
         // Catch signals before the first child starts, so that no child's end is missed.
         let signals = Signals([.interrupt, .terminate, .childEnded])
         let forward = Task { [post] in

@@ -19,4 +19,10 @@ package protocol SupervisedCluster: Sendable {
     func report(_ state: State, processes: [Int: Int32], restarts: Bool) -> String
     /// The message for a node that is ready again after a restart.
     func report(_ state: State, back node: Int, process: Int32) -> String
+    /// Called before the nodes start. Returns work that runs until they have stopped.
+    func prepareWatch() throws -> @Sendable () async -> Void
+}
+
+extension SupervisedCluster {
+    package func prepareWatch() -> @Sendable () async -> Void { {} }
 }

@@ -37,9 +37,11 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
 
 package func withActorHost<Service: ActorService, Value: Sendable>(
     _ service: Service.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
+    observer: @escaping @Sendable (_ group: String) -> (any ActorObserver)? = { _ in nil },
     _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
     let layout = try GroupLayout(of: service, bootstraps: settings.origin == .bootstrap)
+    for warning in service.ignoredVersions { logger.error("\(warning)") }
     var configuration = configuration
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
@@ -47,7 +49,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
         settings, configuration, clients, logger,
         application: { name in
             if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
-            return ActorGroup<Service>(index: layout.index(of: name))
+            return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))
         },
         { application in
             do { try GenerationGuard(settings).noteStart() } catch {

@@ -44,6 +44,15 @@ package struct CodedDigest: Sendable {
         cost = walk.cost
     }
 
+    /// Visits each single value with its path, such as `.orders[3].id`. It needs `keepsParts`.
+    package func forEachValue(_ visit: (_ path: String, _ digest: UInt64, _ text: String) -> Void) {
+        func descend(_ part: Part, _ path: String) {
+            if part.parts.isEmpty { visit(path, part.digest, part.summary) }
+            for inner in part.parts { descend(inner, path + inner.name) }
+        }
+        descend(root, "")
+    }
+
     /// The path of the first field that differs, such as `.orders[3].id`, and its two values. Nil if there is none.
     package func firstDifference(from other: CodedDigest) -> (path: String, own: String, other: String)? {
         guard value != other.value else { return nil }
