@@ -3447,7 +3447,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[41] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[43] =
 {
   {
     "id",
@@ -3941,6 +3941,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "program_version",
+    120,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, program_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_program_version",
+    121,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, has_program_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -3957,6 +3981,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   25,   /* field[25] = differing_members */
   18,   /* field[18] = failure_tolerance */
   19,   /* field[19] = has_failure_tolerance */
+  42,   /* field[42] = has_program_version */
   33,   /* field[33] = holds_version */
   0,   /* field[0] = id */
   16,   /* field[16] = is_joint */
@@ -3971,6 +3996,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   27,   /* field[27] = no_leader_reason */
   12,   /* field[12] = peers */
   28,   /* field[28] = policy */
+  41,   /* field[41] = program_version */
   34,   /* field[34] = release */
   35,   /* field[35] = repairs */
   2,   /* field[2] = role */
@@ -3985,7 +4011,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[8 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[9 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -3995,7 +4021,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[8
   { 85, 37 },
   { 96, 39 },
   { 110, 40 },
-  { 0, 41 }
+  { 120, 41 },
+  { 0, 43 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4005,10 +4032,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  41,
+  43,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  8,  raft__admin__v1__status_response__number_ranges,
+  9,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -57,7 +57,9 @@ package enum AdminCommands {
     package static var application: CommandGroup {
         CommandGroup(
             name: "Application",
-            subcommands: [HeldCommand.self, TimerCommand.self, EffectCommand.self, TimeCommand.self])
+            subcommands: [
+                ProgramCommands.self, HeldCommand.self, TimerCommand.self, EffectCommand.self, TimeCommand.self,
+            ])
     }
     package static var testing: [any ParsableCommand.Type] { [Check.self] }
 

@@ -12,7 +12,8 @@ struct ClusterVersionCommand: AsyncParsableCommand {
             next one and every member can read that, unless the nodes run with `raft serve --hold-cluster-version`. Once it is \
             raised, no older release can be started on the data any more. The version of the server's commands rises with it, \
             to what every member can apply, and has the same effect. On hosts of many groups it applies to all \
-            groups, unless --group names one, and the commands are those of the program.
+            groups, unless --group names one, and the commands are those of the program. To release your own program, use \
+            `raft program version`.
 
             \(Failure.exitCodeHelp)
             """)
@@ -46,26 +47,10 @@ struct ClusterVersionCommand: AsyncParsableCommand {
         return ClusterVersionView(try await Status.gather(client, context))
     }
 
-    /// One group that fails does not hold up the others.
     private func viewOfAllGroups(in table: GroupTable, _ context: ClusterContext) async throws -> ClusterVersionView {
-        var (views, failures): ([ClusterVersionView], [Failure]) = ([], [])
-        for row in table.rows {
-            var context = context
-            let members = ([row.leader].compactMap(\.self) + row.replica.voters).compactMap(table.endpoint)
-            if let first = members.first { context.endpoints = [first] + members.filter { $0 != first } }
-            let name = row.replica.group
-            let client = try ClientOptions.client(
-                context, .admin, timeout: options.client.timeout.duration, inGroup: name)
-            do { views.append(try await view(client, context)) } catch {
-                let failure = (error as? RaftClientError).map { Failure($0) } ?? error as? Failure
-                failures.append(Failure(failure?.code ?? .unknown, "group \(name): \(failure?.message ?? "\(error)")"))
-            }
-            await client.close()
-        }
-        if let first = failures.first {
-            throw Failure(
-                views.isEmpty ? first.code : .unknown,
-                "\(failures.count) of \(table.rows.count) groups have failed, such as \(first.message)")
+        var views: [ClusterVersionView] = []
+        try await table.forEachGroup(context, timeout: options.client.timeout.duration) { client, context in
+            views.append(try await view(client, context))
         }
         guard let lowest = ClusterVersionView(lowestOf: views) else {
             throw Failure(.absent, "the hosts have no group")

@@ -40,6 +40,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
             (status.unavailableReason, status.holdsVersion) = (
                 node.unavailableReason, !node.settings.raisesClusterVersion
             )
+            status.programVersion = node.settings.applicationVersion
             status.application = own.application?()
             status.safeguards = shared.safeguards(generation: node.clusterGenerationID, isWitness: isWitness)
             shared.answer(call, with: status, access: own.access)

@@ -51,6 +51,9 @@ extension MemberStatus: MappedMessage {
         supportedVersion.map(&message.supported_version, field)
         field(&release, &message.release)
         field(&holdsVersion, &message.holds_version)
+        var program = programVersion ?? 0
+        field(&program, &message.program_version)
+        programVersion = field.value(programVersion != nil, &message.has_program_version) ? program : nil
         field.message(&activity, &message.activity)
         field.message(&backups, &message.backups)
         field.message(&copies, &message.copies)

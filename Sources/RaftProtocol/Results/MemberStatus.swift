@@ -151,6 +151,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var supportedVersion = ClusterVersion.first
     /// Whether the node, as leader, raises the versions only on request (`--hold-cluster-version`).
     public var holdsVersion = false
+    /// The `Configuration.applicationVersion` of its program; nil before 0.6.0.
+    package var programVersion: UInt32?
     /// The version and the build of its program, as `raft --version` prints them; nil before 0.3.0.
     public var release: String?
     /// Whether the configuration is joint: a change of voters is in progress.
