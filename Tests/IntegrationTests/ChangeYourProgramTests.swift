@@ -52,12 +52,13 @@ struct ChangeYourProgramTests {
         #expect(early.code == 1 && early.text.contains("needs version 2"), "\(early.text)")
         try await snapshots()
         try await replace([3, 2, 1], by: "1")
+        #expect(try await shop.run(["program", "version", "2"]).code != 0)
         try await replace([1, 2, 3], by: "2")
         #expect(effects("mail").isEmpty)
 
         let oldCount = boughtCount()
         try await eventually("the version rises") {
-            try await shop.run(["cluster", "version", "\(ClusterVersion.newest)"]).code == 0
+            try await shop.run(["program", "version", "2"]).code == 0
         }
         try await eventually("a reservation") { try await shop.example(["reserve", "a"]).ending().code == 0 }
         try await eventually("it expires") { (1...3).allSatisfy { state($0)?.contains("Optional(") == true } }

@@ -191,6 +191,32 @@ struct ClusterStatusTests {
         #expect(status.term == 6)
     }
 
+    @Test("A program's version is raised only if every member runs exactly that one, and is reached only in all groups")
+    func programVersions() {
+        func versions(running: [UInt32?], inUse: [UInt32] = [1]) -> ProgramVersions {
+            var versions = ProgramVersions()
+            for used in inUse {
+                let members = running.enumerated().map { position, version in
+                    var status = node(UInt64(position + 1), position == 0 ? "leader" : "follower")
+                    status.programVersion = version
+                    status.policy.applicationVersion = used
+                    return status
+                }
+                versions.add(ClusterStatus(cluster: "dev", answers: members.map { ("h:\($0.id)", .success($0)) }))
+            }
+            return versions
+        }
+        for running: [UInt32?] in [[2, 2, 1], [3, 3, 3], [2, 2, nil]] {
+            #expect(versions(running: running).refusal(ofRaisingTo: 2)?.code == .refused)
+        }
+        #expect(versions(running: [2, 2]).refusal(ofRaisingTo: 2)?.code == .unavailable)
+        #expect(versions(running: [3, 3, 3], inUse: [3]).refusal(ofRaisingTo: 2)?.code == .refused)
+        let half = versions(running: [2, 2, 2], inUse: [1, 2])
+        #expect(half.refusal(ofRaisingTo: 2) == nil && !half.hasReached(2))
+        #expect(half.text.contains("node 3 runs version 2\nversion 1 is in use in 1 of 2 groups\n"))
+        #expect(versions(running: [2, 2, 2], inUse: [2, 2]).hasReached(2))
+    }
+
     @Test("The version of the cluster is that of the most recent answer, beside what each member can read")
     func versions() {
         var (ahead, behind) = (node(1, "leader"), node(3, "follower", commit: 7))

@@ -45,6 +45,15 @@ private final class BellLab {
         hosts[1]?.create("a", on: [1, 2, 3], within: .seconds(20), HostCall { _ in })
     }
 
+    /// Each host begins with another state.
+    init(ringCounts: [UInt64]) throws {
+        wires = HostWires(scheduler, seed: 1)
+        for (id, count) in zip([1, 2, 3] as [NodeID], ringCounts) { try start(id, Bell(ringCount: count, hasDigest: false)) }
+        hosts[1]?.create("a", on: [1, 2, 3], within: .seconds(20), HostCall { _ in })
+    }
+
+    var outvoted: [NodeID] { hosts.keys.filter { node($0)?.raft.gate.isOutvoted == true } }
+
     deinit {
         for loop in loops { loop.end() }
         for host in hosts.values { host.abandon() }
@@ -211,6 +220,29 @@ struct RestingApplicationTests {
         #expect(reports.count == 1 && reports[0].hasSuffix("state.ringCount"), "\(reports)")
         let status = try lab.leader().status
         #expect(status.differingMembers == [] && status.isResting)
+    }
+
+    @Test(
+        "Of three states the leader's wins, one member at a time, also if the leader is lost meanwhile",
+        arguments: [false, true])
+    func tie(losesLeader: Bool) throws {
+        let lab = try BellLab(ringCounts: [1, 2, 3])
+        let isDecided = (0..<30).contains { _ in
+            lab.node(1)?.propose(.init(seconds: 999), for: nil, options: .init(forwarding: .toLeader())) { _ in }
+            return lab.pass(5) { !lab.outvoted.isEmpty }
+        }
+        try #require(isDecided)
+        let leader = try lab.leader().status.id
+        let third = try #require(Set<NodeID>([1, 2, 3]).subtracting(lab.outvoted + [leader]).first)
+        if losesLeader { lab.wires.dark.insert(leader) }
+        let hasLostMajority = lab.pass(20) { lab.outvoted.count > 1 }
+        #expect(!hasLostMajority && lab.outvoted.isEmpty)
+
+        lab.wires.dark.remove(leader)
+        for _ in 0..<3 { _ = try lab.set(seconds: 999) }
+        #expect(Set(lab.ringCounts) == [(losesLeader ? third : leader).rawValue])
+        #expect(lab.lines.withLock { $0.count { $0.contains("is set aside in") } } == 2)
+        #expect(try lab.leader().status.isResting)
     }
 }
 

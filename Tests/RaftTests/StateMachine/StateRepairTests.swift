@@ -57,6 +57,14 @@ struct StateRepairTests {
         #expect(try lab.firstAnswer(of: 3) == 7)
     }
 
+    @Test("A plain state machine keeps three different states")
+    func tie() throws {
+        let lab = try FloorLab()
+        for id: NodeID in [2, 3, 3] { lab.falsify(id) }
+        for _ in 0..<8 { try lab.add(0) }
+        #expect([1, 2, 3].map { lab.read($0) } == [5, 105, 205])
+    }
+
     @Test("Only a majority of the voters outvotes, and never one member alone")
     func majority() {
         var states = StateComparison()
