@@ -5984,7 +5984,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[15] =
 {
   {
     "group",
@@ -6142,6 +6142,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "only_holds",
+    20,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, only_holds),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_trapped",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, is_trapped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
@@ -6150,18 +6174,21 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   0,   /* field[0] = group */
   11,   /* field[11] = is_lacking */
   6,   /* field[6] = is_resting */
+  14,   /* field[14] = is_trapped */
   3,   /* field[3] = leader */
   9,   /* field[9] = learners */
   10,   /* field[10] = moving_from */
+  13,   /* field[13] = only_holds */
   7,   /* field[7] = problem */
   1,   /* field[1] = role */
   2,   /* field[2] = term */
   5,   /* field[5] = voters */
 };
-static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 20, 13 },
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6171,10 +6198,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  13,
+  15,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
-  1,  raft__admin__v1__replica__number_ranges,
+  2,  raft__admin__v1__replica__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__replica__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -6862,7 +6889,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__repair_agenda_request__descrip
   (ProtobufCMessageInit) raft__admin__v1__repair_agenda_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__held_request__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__admin__v1__held_request__field_descriptors[3] =
 {
   {
     "release",
@@ -6876,14 +6903,40 @@ static const ProtobufCFieldDescriptor raft__admin__v1__held_request__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "name",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldRequest, name),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "kind",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__HeldRequest, kind),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__held_request__field_indices_by_name[] = {
+  2,   /* field[2] = kind */
+  1,   /* field[1] = name */
   0,   /* field[0] = release */
 };
 static const ProtobufCIntRange raft__admin__v1__held_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__held_request__descriptor =
 {
@@ -6893,7 +6946,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__held_request__descriptor =
   "Raft__Admin__V1__HeldRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__HeldRequest),
-  1,
+  3,
   raft__admin__v1__held_request__field_descriptors,
   raft__admin__v1__held_request__field_indices_by_name,
   1,  raft__admin__v1__held_request__number_ranges,

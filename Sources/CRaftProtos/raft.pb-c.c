@@ -1354,7 +1354,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello_refusal__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__hello_refusal__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descriptors[3] =
+static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descriptors[4] =
 {
   {
     "known",
@@ -1392,8 +1392,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "holds",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Revocations, holds),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__revocations__field_indices_by_name[] = {
+  3,   /* field[3] = holds */
   0,   /* field[0] = known */
   2,   /* field[2] = lists */
   1,   /* field[1] = version */
@@ -1401,7 +1414,7 @@ static const unsigned raft__peer__v1__revocations__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__peer__v1__revocations__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor =
 {
@@ -1411,7 +1424,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor =
   "Raft__Peer__V1__Revocations",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Revocations),
-  3,
+  4,
   raft__peer__v1__revocations__field_descriptors,
   raft__peer__v1__revocations__field_indices_by_name,
   1,  raft__peer__v1__revocations__number_ranges,

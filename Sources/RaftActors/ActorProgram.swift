@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftPlatform
 
 /// A service of actors that is a whole program. Mark it `@main`.
 ///
@@ -36,8 +37,14 @@ extension ActorProgram {
     public static func bootstrapLogging() { LoggingSystem.bootstrap { _ in StandardErrorLog() } }
 
     /// Runs the command that the process's arguments name, and exits with one of the codes of `raft`.
-    @concurrent public static func main() async { await main(Array(CommandLine.arguments.dropFirst())) }
+    ///
+    /// As process 1 of a container, it runs `serve` in a child process, and starts that again after a trap.
+    @concurrent public static func main() async {
+        let arguments = Array(CommandLine.arguments.dropFirst())
+        if getpid() == 1, arguments.first == "serve" { raft_supervise(CommandLine.unsafeArgv) }
+        await main(arguments)
+    }
 
-    /// Like ``main()``, with other arguments. They do not include the program's name.
+    /// Like ``main()``, with other arguments, and always in this process. They do not include the program's name.
     public static func main(_ arguments: [String]) async -> Never { await ProgramCommand<Self>.execute(arguments) }
 }

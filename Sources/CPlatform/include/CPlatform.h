@@ -172,9 +172,24 @@ void raft_fault_forget(raft_fault_region *region);
 /// Attributes every fault and abort of this thread to a region, or to none.
 void raft_fault_blame(raft_fault_region *region);
 
-/// Calls `on_trap` on a thread that traps, aborts or overflows its stack, before the process ends.
-void raft_trap_listen(void (*on_trap)(bool lacks_memory));
-/// Gives this thread a stack for that call, unless it has one. Call it after `raft_trap_listen`.
+typedef struct {
+    bool lacks_memory;
+    /// Whether the next start can name the trap without a report.
+    bool is_named;
+    /// What the thread was running; null if there is nothing to report.
+    void *scope;
+    /// The answers that the thread has collected.
+    void *wakeups;
+} raft_trap;
+
+/// Calls `mark` in the signal handler of a thread that traps, aborts or overflows its stack. Then calls `report` on another
+/// thread. The process ends even if they do not return.
+void raft_trap_listen(void (*mark)(raft_trap *), void (*report)(const raft_trap *));
+/// Gives this thread a stack for the handler, unless it has one. Call it after `raft_trap_listen`.
 void raft_trap_prepare_thread(void);
+
+/// Runs a program as a child, passes SIGTERM, SIGINT, SIGHUP, SIGUSR1 and SIGUSR2 on, and starts it again a second after a
+/// signal has ended it. Exits when the child exits, with its code. Returns only if the child cannot be started at all.
+void raft_supervise(char *const *arguments);
 
 #endif

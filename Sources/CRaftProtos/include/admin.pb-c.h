@@ -1134,10 +1134,18 @@ struct  Raft__Admin__V1__Replica
    * In how many zones each write needs a copy.
    */
   uint64_t durable_zones;
+  /*
+   * Its only problem is a hold after a trap, so it serves.
+   */
+  protobuf_c_boolean only_holds;
+  /*
+   * It waits before an entry, or cannot start, because its program has trapped.
+   */
+  protobuf_c_boolean is_trapped;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse
@@ -1335,10 +1343,18 @@ struct  Raft__Admin__V1__HeldRequest
    * Ends the holds with this id instead. The response has those that were ended.
    */
   char *release;
+  /*
+   * Holds all calls of this name instead. The response has that hold. Ignored before 0.6.0.
+   */
+  char *name;
+  /*
+   * Of that name: command, timer, query or effect.
+   */
+  char *kind;
 };
 #define RAFT__ADMIN__V1__HELD_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__held_request__descriptor) \
-    , (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__HeldItem

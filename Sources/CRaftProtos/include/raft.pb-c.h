@@ -202,10 +202,14 @@ struct  Raft__Peer__V1__Revocations
    * The sender's revocation lists as PEM; empty if the other side has them.
    */
   ProtobufCBinaryData lists;
+  /*
+   * What the sender's program holds after traps: see docs/reference/formats.md. Empty before 0.6.0.
+   */
+  ProtobufCBinaryData holds;
 };
 #define RAFT__PEER__V1__REVOCATIONS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__revocations__descriptor) \
-    , 0, 0, {0,NULL} }
+    , 0, 0, {0,NULL}, {0,NULL} }
 
 
 struct  Raft__Peer__V1__VoteRequest

@@ -78,6 +78,14 @@ package enum WakeupBatch {
         current.wakeAll()
     }
 
+    /// The batch of the calling thread. Async-signal-safe after its first use.
+    package static var ofThisThread: UnsafeMutableRawPointer? { pthread_getspecific(key) }
+
+    /// Delivers the collected work of a thread that will never run again.
+    package static func flush(abandoned batch: UnsafeMutableRawPointer?) {
+        if let batch { Unmanaged<WakeUps>.fromOpaque(batch).takeUnretainedValue().wakeAll() }
+    }
+
     /// Passes work to a thread: at the end of the current batch, or immediately if there is none.
     ///
     /// - Parameters:

@@ -43,6 +43,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         didSet {
             applicationVersion = members?.policy.applicationVersion ?? 0
             clusterVersion = members?.policy.version ?? .first
+            traps?.noteVersion(applicationVersion)
             guard settings.environment.share != nil, Machine.execution == .worker, let members else { return }
             traps?.takeTurn(as: settings.id, among: members)
         }
@@ -98,7 +99,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         self.logger = logger
         let gate = ServingGate(of: settings.id)
         self.gate = gate
-        traps = settings.environment.traps.map { ReplicaTraps($0, cluster: settings.cluster, node: node, gate: gate) }
+        traps = settings.environment.traps.map {
+            ReplicaTraps($0, cluster: settings.cluster, version: settings.applicationVersion, node: node, gate: gate)
+        }
         failedCommand = FailedCommand(
             marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
         publishedSessions = PublishedSessions()

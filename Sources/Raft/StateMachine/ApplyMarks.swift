@@ -1,13 +1,20 @@
 /// Memory that outlives the process, in which state machines note the command that they are applying. A trap cannot be
 /// caught, so only the next start can name its entry.
 ///
-/// A slot has the index (0 between commands), the term, and the length and text of the cluster's name. A run of entries
-/// borrows one, so the groups of a host need only as many as there are threads.
+/// A slot has the index (0 between commands), the term, the length and text of the cluster's name, and a last byte that a trap
+/// sets. A run of entries borrows one, so the groups of a host need only as many as there are threads.
 package final class ApplyMarks: @unchecked Sendable {
     // @unchecked: a slot is written only by the thread that has taken it from `free`.
+    package struct Mark {
+        package let cluster: String
+        package let entry: LogID
+        let hasTrapped: Bool
+    }
+
     package static let byteCount = 16_384
     private static let slotSize = 256
     private static let nameOffset = 17
+    private static let trapOffset = 255
     /// Room for the owner of the memory, in the last slot, whose index stays 0.
     package static let spare = byteCount - slotSize + 8..<byteCount
 
@@ -29,7 +36,7 @@ package final class ApplyMarks: @unchecked Sendable {
         var cluster = cluster
         cluster.withUTF8 { name in
             let name = UnsafeRawBufferPointer(
-                rebasing: UnsafeRawBufferPointer(name).prefix(Self.slotSize - Self.nameOffset))
+                rebasing: UnsafeRawBufferPointer(name).prefix(Self.trapOffset - Self.nameOffset))
             let text = memory + offset + Self.nameOffset
             (text - 1).storeBytes(of: UInt8(name.count), as: UInt8.self)
             UnsafeMutableRawBufferPointer(start: text, count: name.count).copyMemory(from: name)
@@ -47,14 +54,19 @@ package final class ApplyMarks: @unchecked Sendable {
         slot.storeBytes(of: id.index.rawValue.littleEndian, as: UInt64.self)
     }
 
+    /// Async-signal-safe.
+    static func markTrap(in slot: UnsafeMutableRawPointer) { slot.assumingMemoryBound(to: UInt8.self)[trapOffset] = 1 }
+
     /// The commands that were being applied when an earlier process left these bytes.
-    package static func unfinished(in bytes: [UInt8]) -> [(cluster: String, entry: LogID)] {
+    package static func unfinished(in bytes: [UInt8]) -> [Mark] {
         stride(from: 0, to: bytes.count, by: slotSize).compactMap { start in
             var slot = ByteReader(bytes[start...].prefix(slotSize), of: "mark")
             guard let index = try? slot.take(UInt64.self), index != 0, let term = try? slot.take(UInt64.self),
                 let name = try? slot.take(count: Int(slot.take(UInt8.self)))
             else { return nil }
-            return (String(decoding: name, as: UTF8.self), LogID(term: Term(term), index: LogIndex(index)))
+            return Mark(
+                cluster: String(decoding: name, as: UTF8.self), entry: LogID(term: Term(term), index: LogIndex(index)),
+                hasTrapped: slot.rest.last == 1)
         }
     }
 }

@@ -129,6 +129,8 @@ final class FailedCommand: @unchecked Sendable {
     private let cluster: String
     private var slot: UnsafeMutableRawPointer?
     private let isNamed: Bool
+    /// For the signal handler, which must not take the lock of `currentPart`.
+    private var hasPart = false
     // The search for hangs reads these two on another thread.
     private let current = Atomic<UInt64>(0)
     private let currentPart = Locked<Part?>(nil)
@@ -137,7 +139,19 @@ final class FailedCommand: @unchecked Sendable {
     /// 0 between commands.
     var currentIndex: LogIndex { LogIndex(current.load(ordering: .relaxed)) }
     var part: TrapSubject? { currentPart.withLock { $0 }?.subject() }
-    func notePart(_ subject: (@Sendable () -> TrapSubject)?) { currentPart.withLock { $0 = subject.map(Part.init) } }
+
+    func notePart(_ subject: (@Sendable () -> TrapSubject)?) {
+        currentPart.withLock { $0 = subject.map(Part.init) }
+        hasPart = subject != nil
+        if isNamed { TrapScope.current?.writeName() }
+    }
+
+    /// Marks the current command as trapped, unless its entry does not tell what was at work. Async-signal-safe.
+    func markTrap() -> Bool {
+        guard let slot, !hasPart, current.load(ordering: .relaxed) != 0 else { return false }
+        ApplyMarks.markTrap(in: slot)
+        return true
+    }
 
     init(marks: ApplyMarks? = nil, cluster: String = "", isNamed: Bool = false) {
         self.isNamed = isNamed

@@ -42,7 +42,7 @@ public struct CommandHooks {
     /// What the command is for; nil if the bytes do not say.
     let subject: (ArraySlice<UInt8>) -> TrapSubject?
     /// The command to apply in place of one that is left out; nil for none. It is for commands that the leader would
-    /// otherwise propose again. `timers` has the ``TrapSubject/key`` of those that have trapped, if they are known.
+    /// otherwise propose again. `timers` has the ``TrapSubject/item`` of those that have trapped, if they are known.
     let replacement: (_ payload: [UInt8], _ timers: Set<String>) -> [UInt8]?
 
     package init(

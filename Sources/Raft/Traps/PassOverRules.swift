@@ -3,6 +3,8 @@
 /// It is passed over at the first point at which everybody who can have applied it has a standing
 /// ``TrapNote/Testimony``: every member with data, of the configuration at the entry and of each one since. A majority
 /// is not enough, because one member with another release may have applied the entry and answered its caller.
+///
+/// Nobody has then applied any entry between that one and the decision. So the held ones among them are passed over, too.
 struct PassOverRules: Sendable {
     private struct Member: Hashable {
         let id: NodeID
@@ -10,19 +12,23 @@ struct PassOverRules: Sendable {
         let incarnation: Incarnation?
     }
 
+    private struct Request: Hashable {
+        let session: SessionID
+        let sequence: UInt64
+    }
+
     let entry: LogID
     private var required: Set<Member> = []
     private(set) var standing: [UInt64: TrapNote.Testimony] = [:]
     private(set) var withdrawn: Set<UInt64> = []
     private(set) var isDecided = false
-    /// The entry, and the retries of its command before the decision.
-    private(set) var passed: Set<LogID>
-    private var request: SessionRequest?
+    /// The commands that were read, if they have a session.
+    private var requests: [LogID: Request] = [:]
     private var knowsMembers = true
 
     /// - Parameter configuration: in force before the entry.
     init(_ entry: LogID, in configuration: ClusterConfiguration) {
-        (self.entry, passed) = (entry, [entry])
+        self.entry = entry
         require(configuration)
     }
 
@@ -33,6 +39,13 @@ struct PassOverRules: Sendable {
                 $0.member == member.id && $0.incarnation == member.incarnation ?? $0.incarnation
             }
         }.map(\.id).sorted()
+    }
+
+    /// The entry, the held entries behind it, and the retries of their commands before the decision.
+    var passed: Set<LogID> {
+        let named = Set(standing.values.flatMap(\.heldEntries).filter { $0.index > entry.index } + [entry])
+        let repeated = Set(named.compactMap { requests[$0] })
+        return named.union(requests.filter { repeated.contains($0.value) }.keys)
     }
 
     /// The timers that have trapped.
@@ -50,8 +63,7 @@ struct PassOverRules: Sendable {
             require(configuration)
         case .sessionCommand:
             guard let found = try? SessionRequest(decoding: next.payload) else { return }
-            if next.id == entry { request = found }
-            if found.session == request?.session, found.sequence == request?.sequence { passed.insert(next.id) }
+            requests[next.id] = Request(session: found.session, sequence: found.sequence)
         case .blank:
             switch TrapNote(next.payload) {
             case .testimony(let testimony)? where testimony.entry == entry && !withdrawn.contains(testimony.number):

@@ -7,7 +7,7 @@ extension ReplicaTraps? {
     ) throws -> Value {
         guard let traps = self else { return try body() }
         if let refusal = traps.refusal(of: .applyingRun) { throw refusal }
-        let scope = TrapScope(traps, thread: traps.ledger.thread()) {
+        let scope = TrapScope(traps, command: progress) {
             let index = progress.currentIndex
             let part = progress.part
             // A migration runs between commands, and the next one is not to blame.

@@ -15,35 +15,54 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// 0 to 2; no majority of the members has the same. It stays 0 where the process has nothing else to serve.
     let turn = Atomic(0)
     private let gate: ServingGate?
+    /// The ``Configuration/applicationVersion`` of the program, and the one that the group has.
+    private let programVersion: UInt32
+    private let versionInForce = Atomic<UInt32>(0)
 
-    init(_ ledger: TrapLedger, cluster: String, node: MessageQueue<Message>, gate: ServingGate? = nil) {
-        (self.ledger, self.cluster, self.node, self.gate) = (ledger, cluster, node, gate)
+    init(
+        _ ledger: TrapLedger, cluster: String, version: UInt32 = 0, node: MessageQueue<Message>,
+        gate: ServingGate? = nil
+    ) {
+        self.ledger = ledger
+        self.cluster = cluster
+        self.node = node
+        self.gate = gate
+        programVersion = version
     }
 
     package var isHolding: Bool { ledger.isHolding }
     package var isWaiting: Bool { wait.withLock { $0 != nil } }
 
+    /// Changes whenever something may run that was refused, or the reverse.
+    package var holdsRevision: Int { ledger.revision.load(ordering: .acquiring) }
+
+    /// Calls `body` on any thread after each change of ``holdsRevision``. A group has one observer.
+    package func observeHolds(_ body: @escaping @Sendable () -> Void) {
+        ledger.observers.withLock { $0[cluster] = Block(body) }
+    }
+
+    /// The calls and the names that this replica must not run.
+    package var holds: [Trap] { ledger.listed.filter { $0.cluster == cluster || $0.subject.isName } }
+
+    /// Why the replica does not serve.
+    package var obstacles: [String] {
+        let hangs = ledger.hangs.all.filter { $0.cluster == cluster }.map(\.text)
+        return hangs + (wait.withLock { $0 }.map { [$0] } ?? [])
+    }
+
     /// What an operator should know.
     package var problems: [String] {
-        let hangs = ledger.hangs.all.filter { $0.cluster == cluster }.map(\.text)
-        if let wait = wait.withLock({ $0 }) { return hangs + [wait] }
-        var ids: Set<String> = []
-        return hangs
-            + ledger.held.filter { $0.cluster == cluster && ids.insert($0.id).inserted }.map {
-                "\($0.summary); see `raft held list`"
-            }
+        obstacles + (isWaiting ? [] : holds.map { "\($0.summary); see `raft held list`" })
     }
 
     // MARK: Running the program's code
 
     /// Why something must not run; nil if it may. Makes the subject only while anything is held.
-    ///
-    /// - Parameter familyLimit: after traps in so many of its family it is refused, too: the fault is not in the arguments.
     package func refusal(
-        of subject: @autoclosure () -> TrapSubject, familyLimit: Int = 3, ignoresHangs: Bool = false
+        of subject: @autoclosure () -> TrapSubject, ignoresHangs: Bool = false
     ) -> RaftError? {
         guard ledger.isHolding else { return nil }
-        return ledger.hold(of: subject(), in: cluster, familyLimit: familyLimit, ignoresHangs: ignoresHangs)?.refusal
+        return ledger.hold(of: subject(), in: cluster, ignoresHangs: ignoresHangs)?.refusal
     }
 
     package func refusal<Machine: StateMachine>(
@@ -62,9 +81,7 @@ package final class ReplicaTraps: @unchecked Sendable {
         _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
         isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let scope = TrapScope(
-            self, thread: ledger.thread(), refuse: refuse, isEverywhere: isEverywhere, progress: progress
-        ) {
+        let scope = TrapScope(self, refuse: refuse, isEverywhere: isEverywhere, progress: progress) {
             (subject(), nil)
         }
         return try run(scope, mayHang: true, body)
@@ -73,12 +90,9 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// For code that has a timeout of its own. It hangs if it ignores its cancellation.
     package func runTask(_ subject: @escaping @Sendable () -> TrapSubject, _ body: () async throws -> Void) async throws
     {
-        _ = ledger.thread()
-        let scope = TrapScope(self, thread: nil) { (subject(), nil) }
-        TrapScope.tasks.withLock { $0[ObjectIdentifier(scope)] = scope }
+        let scope = TrapScope(self, isOnOneThread: false) { (subject(), nil) }
         defer {
-            scope.isOver.store(true, ordering: .relaxed)
-            TrapScope.tasks.withLock { $0[ObjectIdentifier(scope)] = nil }
+            scope.end()
             ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = nil }
         }
         try await withTaskCancellationHandler {
@@ -93,7 +107,7 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// - Throws: a refusal if it has trapped before.
     func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {
         if let refusal = refusal(of: subject) { throw refusal }
-        return try run(TrapScope(self, thread: ledger.thread()) { (subject, nil) }, mayHang: false, body)
+        return try run(TrapScope(self) { (subject, nil) }, mayHang: false, body)
     }
 
     func run<Value, Failure>(_ scope: TrapScope, mayHang: Bool, _ body: () throws(Failure) -> Value) throws(Failure)
@@ -101,10 +115,15 @@ package final class ReplicaTraps: @unchecked Sendable {
     {
         if mayHang { ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = scope } }
         defer {
-            scope.isOver.store(true, ordering: .relaxed)
+            scope.end()
             if mayHang { ledger.hangs.running.withLock { $0[ObjectIdentifier(scope)] = nil } }
         }
         return try TrapScope.$current.withValue(scope) { Result(catching: body) }.get()
+    }
+
+    /// Call it when the subject of the current scope has changed.
+    package func noteProgress() {
+        if ledger.writesNames { TrapScope.current?.writeName() }
     }
 
     func takeTurn(as id: NodeID, among members: ClusterConfiguration) {
@@ -130,7 +149,7 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     var own: Incarnation { Incarnation(rawValue: incarnation.load(ordering: .relaxed)) }
 
-    /// Forgets the entries that are no longer in the log.
+    /// Forgets the entries that are no longer in the log, and records what has ended the last process.
     func open(_ start: ApplierStart) {
         incarnation.store(start.incarnation.rawValue, ordering: .relaxed)
         slot = ledger.applied?.slot(of: cluster, logEnd: start.logEnd.index)
@@ -147,11 +166,23 @@ package final class ReplicaTraps: @unchecked Sendable {
                 return place.standing == .passed ? hold : nil
             }
         }
-        if let entry = ledger.unfinished.withLock({ $0.removeValue(forKey: cluster) }),
-            !atEntries.contains(where: { $0.place?.entry == entry })
-        {
-            _ = suspect(TrapSubject(.command, key: "\(entry)", text: "a command").after(.ending), at: entry)
+        noteVersion(start.configurations.last?.configuration.policy.applicationVersion ?? 0)
+        for work in ledger.unrecorded.withLock({ $0.removeValue(forKey: cluster) }) ?? [] { recordCulprit(work) }
+    }
+
+    /// Does nothing if the last process has recorded it itself.
+    private func recordCulprit(_ work: ProcessEnd.Work) {
+        if let entry = work.entry {
+            guard !atEntries.contains(where: { $0.place?.entry == entry }) else { return }
+        } else {
+            guard refusal(of: work.subject) == nil else { return }
         }
+        var subject = work.subject
+        let isKill = subject.failure == .ending
+        if isKill, work.entry == nil { subject = subject.adding(", or has trapped in other code while it ran") }
+        let trap = makeTrap(subject, at: work.entry, as: isKill ? .unfinished : nil)
+        // The replica will promise not to apply the entry, and must remember that after any crash.
+        if !add(trap), trap.place?.standing == .neverApplied { forget(trap) }
     }
 
     /// The traps at entries of this log, by index.
@@ -160,6 +191,8 @@ package final class ReplicaTraps: @unchecked Sendable {
             $0.place?.entry.index ?? 0 < $1.place?.entry.index ?? 0
         }
     }
+
+    func noteVersion(_ version: UInt32) { versionInForce.store(version, ordering: .relaxed) }
 
     /// Call it before anybody can see the results.
     func noteApplied(through index: LogIndex) {
@@ -170,30 +203,35 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     @discardableResult
     func record(_ subject: TrapSubject, at entry: LogID?, as standing: Trap.Standing? = nil) -> Trap {
+        let trap = makeTrap(subject, at: entry, as: standing)
+        add(trap)
+        return trap
+    }
+
+    private func makeTrap(_ subject: TrapSubject, at entry: LogID?, as standing: Trap.Standing?) -> Trap {
         var trap = Trap(number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject)
         if let entry {
             let isNew = entry.index.rawValue > appliedBound.load(ordering: .acquiring)
             trap.place = Trap.Place(
                 entry: entry, incarnation: own, standing: standing ?? (isNew ? .neverApplied : .perhapsApplied))
-        }
-        ledger.change { traps in
-            traps.removeAll { entry != nil && $0.cluster == cluster && $0.place?.entry == entry }
-            traps.append(trap)
+        } else {
+            trap.state = state(ofHold: subject)
         }
         return trap
     }
 
-    /// Notes that something was running when the process ended. Returns its hold if that has happened before.
-    func suspect(_ subject: TrapSubject, at entry: LogID? = nil) -> Trap? {
-        if ledger.all.contains(where: {
-            $0.cluster == cluster && $0.build == ledger.build && $0.subject.isSame(subject)
-        }) {
-            return record(subject, at: entry, as: .unfinished)
+    /// Returns whether it is durable.
+    @discardableResult
+    private func add(_ trap: Trap) -> Bool {
+        ledger.change { traps in
+            if let entry = trap.place?.entry { traps.removeAll { $0.cluster == cluster && $0.place?.entry == entry } }
+            traps.append(trap)
         }
-        let trap = Trap(
-            number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject, isReleased: true)
-        ledger.change { $0.append(trap) }
-        return nil
+    }
+
+    private func state(ofHold subject: TrapSubject) -> Trap.State {
+        if subject.activity == .state || subject.failure == .hang { return .local }
+        return versionInForce.load(ordering: .relaxed) < programVersion ? .sharedBeforeVersion : .shared
     }
 
     /// Takes over the hold of another member. An operator's release outlasts a replay of the note.
@@ -201,13 +239,18 @@ package final class ReplicaTraps: @unchecked Sendable {
         guard build == ledger.build else { return }
         ledger.change { traps in
             guard !traps.contains(where: { $0.number == number }) else { return }
-            traps.append(Trap(number: number, cluster: cluster, build: build, subject: subject))
+            traps.append(
+                Trap(number: number, cluster: cluster, build: build, subject: subject, state: state(ofHold: subject)))
         }
     }
 
     /// Forgets the hold of a hang that has ended.
     func unlearn(_ number: UInt64) {
-        ledger.change { $0.removeAll { $0.number == number && $0.subject.isHang } }
+        ledger.change { traps in
+            guard let at = traps.firstIndex(where: { $0.number == number && $0.subject.isHang }) else { return }
+            // A shared hold that is only forgotten would come back from another member.
+            if traps[at].state == .local { traps.remove(at: at) } else { traps[at].state = .released }
+        }
     }
 
     func rename(_ trap: inout Trap, to subject: TrapSubject) {
@@ -219,9 +262,14 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     func forget(_ trap: Trap) { ledger.change { $0.removeAll { $0.number == trap.number } } }
 
+    /// The replica no longer waits, so the trap becomes a hold like any other.
     func notePassed(_ trap: Trap) {
         ledger.change { traps in
-            for at in traps.indices where traps[at].number == trap.number { traps[at].place?.standing = .passed }
+            for at in traps.indices where traps[at].number == trap.number && traps[at].place?.standing != .passed {
+                traps[at].place?.standing = .passed
+                guard traps[at].state == .local else { continue }
+                traps[at].state = trap.build == ledger.build ? state(ofHold: trap.subject) : .shared
+            }
         }
     }
 

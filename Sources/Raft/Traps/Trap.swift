@@ -14,6 +14,26 @@ package struct Trap: Hashable, Sendable {
         case unfinished
     }
 
+    /// Where it is held. 0.5.0 takes everything above 0 for `released`.
+    package enum State: UInt8, Sendable {
+        /// Only by this process, and only with the build that has trapped, so that another build tries it at once. That is for
+        /// what keeps a replica from working, for hangs that may still end, and for the records of 0.5.0.
+        case local
+        /// Never again.
+        case released
+        /// Not yet: it was only running when a process ended.
+        case suspected
+        /// By all processes, until another release runs everywhere.
+        case shared
+        /// The same, but the build's version was not in force yet. So the same build with that version is another release.
+        case sharedBeforeVersion
+        /// No longer, unless the build that has trapped comes back.
+        case superseded
+
+        var isShared: Bool { self == .shared || self == .sharedBeforeVersion }
+        var hasEnded: Bool { self == .released || self == .superseded }
+    }
+
     package struct Place: Hashable, Sendable {
         package var entry: LogID
         var incarnation: Incarnation
@@ -22,19 +42,19 @@ package struct Trap: Hashable, Sendable {
 
     /// Drawn at random.
     package var number: UInt64
-    /// The ``Configuration/cluster`` of the replica.
+    /// The ``Configuration/cluster`` of the replica; empty for the hold of a name.
     package var cluster: String
-    /// Of the program that has trapped. Another one holds nothing because of it.
+    /// Of the program that has trapped.
     package var build: String
     package var subject: TrapSubject
     /// Nil unless it was applying an entry that is still in the log.
     package var place: Place?
-    /// Whether an operator has ended the hold.
-    package var isReleased = false
+    package var state = State.local
 
     /// The same on all members for the same subject.
     package var id: String {
-        let hash = StableHash.fnv("\(cluster) \(subject.activity.rawValue) \(subject.key)".utf8)
+        let key = subject.isName ? subject.family : subject.key
+        let hash = StableHash.fnv("\(cluster) \(subject.activity.rawValue) \(key)".utf8)
         return String(hash >> 32 | 1 << 31, radix: 16)
     }
 
@@ -45,6 +65,7 @@ package struct Trap: Hashable, Sendable {
 
     /// What has happened, and what follows from it.
     package var summary: String {
+        if subject.isName { return subject.report }
         let consequence =
             switch (place?.standing, subject.activity) {
             case (.neverApplied?, _):
@@ -57,7 +78,7 @@ package struct Trap: Hashable, Sendable {
             case (.passed?, .command): "it has no effect, and calls like it are refused"
             case (nil, .command): "calls like it are refused"
             case (_, .query): "queries like it are refused"
-            case (_, .timer), (_, .effect): "it is held"
+            case (_, .timer), (_, .effect): "it is held, and waits"
             case (_, .state): "correct the program"
             }
         let entry = place.map { " (entry \($0.entry))" } ?? ""
@@ -75,7 +96,7 @@ package struct Trap: Hashable, Sendable {
             bytes.put(trap.cluster)
             bytes.put(trap.build)
             bytes.put(trap.subject)
-            bytes += [trap.isReleased ? 1 : 0, trap.place?.standing.rawValue ?? 0]
+            bytes += [trap.state.rawValue, trap.place?.standing.rawValue ?? 0]
             guard let place = trap.place else { continue }
             bytes.put(place.entry)
             bytes.put(place.incarnation.rawValue)
@@ -95,7 +116,7 @@ package struct Trap: Hashable, Sendable {
             var trap = Trap(
                 number: try reader.take(UInt64.self), cluster: try reader.takeText(), build: try reader.takeText(),
                 subject: try reader.takeSubject())
-            trap.isReleased = try reader.take(UInt8.self) != 0
+            trap.state = State(rawValue: try reader.take(UInt8.self)) ?? .released
             if let standing = Standing(rawValue: try reader.take(UInt8.self)) {
                 trap.place = Place(
                     entry: try reader.takeLogID(), incarnation: Incarnation(rawValue: try reader.take(UInt64.self)),

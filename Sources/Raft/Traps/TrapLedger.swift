@@ -7,16 +7,26 @@ package final class TrapLedger: Sendable {
 
     let build: String
     let applied: AppliedMarks?
-    /// Returns a number for the calling thread.
-    let thread: @Sendable () -> UInt
+    let scopes: ScopeMarks?
+    /// Whether all code is named in the ``scopes`` before it runs. That is slow, so it takes a trap that left no name.
+    let writesNames: Bool
+    /// Makes the calling thread able to handle a trap.
+    let prepareThread: @Sendable () -> Void
     /// Hears that the process is about to end because of a trap outside an entry.
     package let onTrap = LockedFunction<Void>()
     package let hangs = HangWatch()
-    /// By cluster, the entries that the last process was applying when it ended.
-    let unfinished: Locked<[String: LogID]>
-    private let state: Locked<(traps: [Trap], random: RandomSource)>
+    /// By cluster, what has ended the last process. Each replica records its own when it opens.
+    let unrecorded = Locked<[String: [ProcessEnd.Work]]>([:])
+    /// Whether an effect runs that was running at two ends.
+    let isTryingSuspect = Atomic(false)
+    /// Grows whenever something may run that was refused, or the reverse.
+    let revision = Atomic(0)
+    /// By cluster, who hears of each new ``revision``.
+    let observers = Locked<[String: Block]>([:])
+    private let traps: Locked<[Trap]>
+    private let random: Locked<RandomSource>
     private let holdsAny = Atomic(false)
-    /// Held while the file is written, so that readers of `state` do not wait for the disk.
+    /// Held while the file is written, so that readers of `traps` do not wait for the disk.
     private let save: Locked<Saver>
     private struct Saver { let write: @Sendable ([Trap]) -> Bool }
 
@@ -24,63 +34,123 @@ package final class TrapLedger: Sendable {
     ///   - traps: must be durable.
     ///   - save: replaces them, and returns whether that is durable.
     package init(
-        _ traps: [Trap], build: String, applied: AppliedMarks?, unfinished: [String: LogID] = [:], seed: UInt64,
-        thread: @escaping @Sendable () -> UInt = { 0 }, save: @escaping @Sendable ([Trap]) -> Bool
+        _ traps: [Trap], build: String, applied: AppliedMarks?, scopes: ScopeMarks? = nil,
+        lastEnd: ProcessEnd = ProcessEnd(), seed: UInt64, prepareThread: @escaping @Sendable () -> Void = {},
+        save: @escaping @Sendable ([Trap]) -> Bool
     ) {
-        (self.build, self.applied, self.thread) = (build, applied, thread)
-        (self.save, self.unfinished) = (Locked(Saver(write: save)), Locked(unfinished))
-        state = Locked((traps, RandomSource(seed: seed)))
+        self.build = build
+        self.applied = applied
+        self.scopes = scopes
+        self.prepareThread = prepareThread
+        self.save = Locked(Saver(write: save))
+        self.traps = Locked(traps)
+        writesNames = lastEnd.hasUnnamedTrap
+        random = Locked(RandomSource(seed: seed))
         holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
+        change { HoldRules.revive(&$0, of: build) }
+        note(lastEnd)
     }
 
-    var all: [Trap] { state.withLock { $0.traps } }
+    private func note(_ end: ProcessEnd) {
+        var blamed = end.blamed(after: all, of: build)
+        for at in blamed.indices { blamed[at].subject.failure = .ending }
+        unrecorded.withLock { $0 = Dictionary(grouping: end.culprits + blamed, by: \.cluster) }
+        change { traps in
+            for work in end.suspects {
+                traps.append(
+                    Trap(
+                        number: drawNumber(), cluster: work.cluster, build: build, subject: work.subject,
+                        state: .suspected))
+            }
+        }
+    }
+
+    var all: [Trap] { traps.withLock { $0 } }
     package var isHolding: Bool { holdsAny.load(ordering: .acquiring) }
     package var held: [Trap] { isHolding ? all.filter(isHeld) : [] }
 
-    func isHeld(_ trap: Trap) -> Bool { !trap.isReleased && trap.build == build }
-    func drawNumber() -> UInt64 { state.withLock { $0.random.next() } }
+    /// The holds of names, and then those of single calls, each once.
+    package var listed: [Trap] {
+        let held = held
+        var ids: Set<String> = []
+        // This member's own record says the most.
+        let ordered = HoldRules.names(among: held) + held.filter { $0.place != nil }.reversed() + held
+        return ordered.filter { ids.insert($0.id).inserted }
+    }
+
+    func isHeld(_ trap: Trap) -> Bool { trap.state.isShared || trap.state == .local && trap.build == build }
+    func drawNumber() -> UInt64 { random.withLock { $0.next() } }
 
     /// The trap because of which something must not run.
-    func hold(of subject: TrapSubject, in cluster: String, familyLimit: Int, ignoresHangs: Bool = false) -> Trap? {
-        var like = state.withLock { $0.traps.filter { $0.subject.activity == subject.activity && isHeld($0) } }
+    func hold(of subject: TrapSubject, in cluster: String, ignoresHangs: Bool = false) -> Trap? {
+        var like = all.filter {
+            $0.subject.activity == subject.activity && $0.subject.family == subject.family && isHeld($0)
+        }
         if ignoresHangs { like.removeAll(where: \.subject.isHang) }
-        if let same = like.last(where: { $0.subject.isSame(subject) && $0.cluster == cluster }) { return same }
-        let family = like.filter { !subject.family.isEmpty && $0.subject.family == subject.family }
-        return Set(family.map(\.subject.key)).count >= familyLimit ? family.first : nil
+        return HoldRules.hold(of: subject, in: cluster, among: like)
     }
 
     /// Whether a replica stays stopped, because applying has trapped at no entry that could be passed over.
-    package func stops(_ cluster: String) -> Bool { hold(of: .applyingRun, in: cluster, familyLimit: .max) != nil }
+    package func stops(_ cluster: String) -> Bool { hold(of: .applyingRun, in: cluster) != nil }
 
-    /// Ends the holds with this ``Trap/id``, or all of them, and returns them.
+    /// Whether a replica cannot start with this build.
+    package func keepsFromStarting(group: String) -> Bool {
+        held.contains { ($0.subject.isSame(.applyingRun) || $0.subject.isSame(.restoringState)) && $0.group == group }
+    }
+
+    /// Holds a name for an operator, as if it had trapped for three actors.
+    package func hold(_ activity: TrapSubject.Activity, named name: String) -> Trap {
+        let subject = TrapSubject(activity, name: name, because: "an operator has asked for that")
+        let trap = Trap(number: drawNumber(), cluster: "", build: build, subject: subject, state: .shared)
+        change { traps in
+            if !traps.contains(where: { isHeld($0) && $0.subject == subject && $0.build == build }) {
+                traps.append(trap)
+            }
+        }
+        return trap
+    }
+
+    /// Ends the holds with this ``Trap/id``, or all of them, and returns them. The id of a name stands for all its holds.
     package func release(_ id: String?) -> [Trap] {
         var released: [Trap] = []
         change { traps in
-            for at in traps.indices where isHeld(traps[at]) && traps[at].id == id ?? traps[at].id {
+            for at in traps.indices where isHeld(traps[at]) {
+                guard id == nil || id == traps[at].id || id == traps[at].ofWholeName.id else { continue }
                 released.append(traps[at])
-                traps[at].isReleased = true
+                traps[at].state = .released
             }
         }
         return released
     }
 
     /// Waits for the disk if `body` changes anything.
-    func change(_ body: (inout [Trap]) -> Void) {
-        save.withLock { saver in
+    ///
+    /// - Returns: false if the change is not durable. Losing it costs another trap.
+    @discardableResult
+    func change(_ body: (inout [Trap]) -> Void) -> Bool {
+        var changesHolds = false
+        defer { if changesHolds { announceRevision() } }
+        return save.withLock { saver in
             let before = all
-            var traps = before
-            body(&traps)
-            if traps.count > Self.maximumCount,
-                let old = traps.firstIndex(where: { $0.place == nil && !isHeld($0) })
-                    ?? traps.firstIndex(where: { $0.place == nil })
+            var changed = before
+            body(&changed)
+            while changed.count > Self.maximumCount,
+                let old = changed.firstIndex(where: { $0.place == nil && !isHeld($0) })
+                    ?? changed.firstIndex(where: { $0.place == nil })
             {
-                traps.remove(at: old)
+                changed.remove(at: old)
             }
-            guard traps != before else { return }
-            state.withLock { $0.traps = traps }
-            holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
-            // A change that is lost costs another trap. No promise rests on it: those are read at a start.
-            _ = saver.write(traps)
+            guard changed != before else { return true }
+            traps.withLock { $0 = changed }
+            holdsAny.store(changed.contains(where: isHeld), ordering: .releasing)
+            changesHolds = changed.filter(isHeld) != before.filter(isHeld)
+            return saver.write(changed)
         }
+    }
+
+    func announceRevision() {
+        revision.add(1, ordering: .releasing)
+        // The order is fixed, so that a simulation can be repeated.
+        for (_, observer) in observers.withLock({ $0 }).sorted(by: { $0.key < $1.key }) { observer.activate() }
     }
 }

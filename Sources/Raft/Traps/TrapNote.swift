@@ -6,8 +6,10 @@ package enum TrapNote: Hashable, Sendable {
         package var entry: LogID
         package var member: NodeID
         var incarnation: Incarnation
-        /// The ``TrapSubject/key`` of the timer that has trapped; empty for anything else.
+        /// The ``TrapSubject/item`` of the timer or the effect that has trapped; empty for anything else.
         var timer: String
+        /// Later entries whose name is held. They were accepted before the hold, and each could cost another restart.
+        var heldEntries: [LogID] = []
     }
 
     case testimony(Testimony)
@@ -31,6 +33,7 @@ package enum TrapNote: Hashable, Sendable {
             bytes.put(testimony.member.rawValue)
             bytes.put(testimony.incarnation.rawValue)
             bytes.put(testimony.timer)
+            for entry in testimony.heldEntries { bytes.put(entry) }
         case .withdrawal(let number):
             bytes.append(2)
             bytes.put(number)
@@ -53,11 +56,12 @@ package enum TrapNote: Hashable, Sendable {
         do throws(RaftError) {
             switch try rest.take(UInt8.self) {
             case 1:
-                self = .testimony(
-                    Testimony(
-                        number: try rest.take(UInt64.self), entry: try rest.takeLogID(),
-                        member: NodeID(try rest.take(UInt64.self)),
-                        incarnation: Incarnation(rawValue: try rest.take(UInt64.self)), timer: try rest.takeText()))
+                var testimony = Testimony(
+                    number: try rest.take(UInt64.self), entry: try rest.takeLogID(),
+                    member: NodeID(try rest.take(UInt64.self)),
+                    incarnation: Incarnation(rawValue: try rest.take(UInt64.self)), timer: try rest.takeText())
+                while !rest.rest.isEmpty { testimony.heldEntries.append(try rest.takeLogID()) }
+                self = .testimony(testimony)
             case 2: self = .withdrawal(number: try rest.take(UInt64.self))
             case 3: self = .passed(try rest.takeLogID())
             case 4: self = .hold(number: try rest.take(UInt64.self), build: try rest.takeText(), try rest.takeSubject())
@@ -75,4 +79,9 @@ package enum TrapNote: Hashable, Sendable {
         case .hold(_, _, let subject): "on a member, \(subject.report)"
         }
     }
+}
+
+extension ClusterVersion {
+    /// From here on, holds also apply to timers that are due, and to entries that are in the log already.
+    package static let heldNames = ClusterVersion(rawValue: 5)
 }

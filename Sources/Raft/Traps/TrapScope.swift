@@ -1,18 +1,19 @@
+internal import RaftPlatform
 internal import Synchronization
 
 /// Says what a program's code is working on, for as long as it runs.
 ///
 /// Swift cannot catch a trap, but a signal handler runs on the thread that has trapped, and finds the scope of its task.
 /// So names are made only after a trap, and a run of entries needs one scope.
+///
+/// The handler only sets bytes that the next start reads, because its thread may hold any lock, even that of `malloc`.
+/// Another thread then tries to ``report(lacksMemory:pause:)`` the trap, which saves restarts. Nothing depends on its success:
+/// the next start finds a command by its entry. For other code, it writes each name before the code runs.
 package final class TrapScope: Sendable {
     typealias Finding = (subject: TrapSubject, entry: LogID?)
 
     @TaskLocal static var current: TrapScope?
 
-    /// The scopes of code that may hand its work to other tasks or threads.
-    static let tasks = Locked<[ObjectIdentifier: TrapScope]>([:])
-    /// Each costs a write to the disk while the process ends.
-    private static let maximumSuspectCount = 64
     /// Long enough for the previous member's restart.
     private static let turnLength = Duration.seconds(3)
 
@@ -23,18 +24,42 @@ package final class TrapScope: Sendable {
     private let refuse: (@Sendable (RaftError) -> Void)?
     /// Nil for code that may move between threads.
     private let thread: UInt?
+    /// Nil unless it applies entries.
+    private let command: FailedCommand?
+    /// Nil unless ``TrapLedger/writesNames``.
+    private let slot: ScopeMarks.Slot?
     /// A task that the code has started keeps the scope after its end.
     let isOver = Atomic(false)
     private let part = Locked<Part?>(nil)
     private struct Part { let name: @Sendable () -> String }
 
     init(
-        _ traps: ReplicaTraps, thread: UInt?, refuse: (@Sendable (RaftError) -> Void)? = nil,
+        _ traps: ReplicaTraps, isOnOneThread: Bool = true, command: FailedCommand? = nil,
+        refuse: (@Sendable (RaftError) -> Void)? = nil,
         isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, find: @escaping @Sendable () -> Finding
     ) {
         self.isEverywhere = isEverywhere
+        self.traps = traps
+        self.command = command
+        self.refuse = refuse
+        self.find = find
         self.progress = progress
-        (self.traps, self.thread, self.refuse, self.find) = (traps, thread, refuse, find)
+        thread = isOnOneThread ? raft_thread_id() : nil
+        slot = traps.ledger.writesNames ? traps.ledger.scopes?.take() : nil
+        traps.ledger.prepareThread()
+        writeName()
+    }
+
+    func end() {
+        isOver.store(true, ordering: .relaxed)
+        if let slot { traps.ledger.scopes?.giveBack(slot) }
+    }
+
+    func writeName() {
+        guard let slot, !isOver.load(ordering: .relaxed) else { return }
+        let (subject, entry) = finding
+        traps.ledger.scopes?.write(
+            ProcessEnd.Work(cluster: traps.cluster, subject: subject, entry: entry), as: .named, in: slot)
     }
 
     var isOnOneThread: Bool { thread != nil }
@@ -54,52 +79,59 @@ package final class TrapScope: Sendable {
         return try body()
     }
 
-    /// Records that the calling code has trapped, and tells its caller and the other members. The process must end soon.
+    // MARK: After a trap
+
+    /// The scope of the calling code. Async-signal-safe after its first use: a task's values are a linked list without a lock.
+    package static var ofCaller: TrapScope? {
+        guard let scope = current, !scope.isOver.load(ordering: .relaxed) else { return nil }
+        if let thread = scope.thread, thread != raft_thread_id() { return nil }
+        return scope
+    }
+
+    /// Tells the next start that this code has trapped. Async-signal-safe.
+    ///
+    /// - Returns: whether that is enough to name it.
+    @discardableResult
+    package func markTrap() -> Bool {
+        guard let marks = traps.ledger.scopes else { return false }
+        if let command, command.markTrap() { return true }
+        marks.markTrap(in: slot)
+        return slot != nil
+    }
+
+    /// Records the trap, and tells its caller and the other members. The process must end soon.
     ///
     /// - Parameters:
     ///   - lacksMemory: whether an allocation has failed. Any entry can be the victim of that, so it counts as a kill.
     ///   - pause: lets hosts that may have trapped together end in turn, so that their other groups keep a majority.
+    package func report(lacksMemory: Bool, pause: (Duration) -> Void) {
+        let (subject, entry) = finding
+        let isOutsideEntries = entry == nil && subject.activity != .state
+        guard isOutsideEntries || !lacksMemory else { return }
+        let trap = traps.record(subject.after(lacksMemory ? .ending : .trap), at: entry)
+        traps.ledger.scopes?.explainEnd()
+        guard isOutsideEntries else { return }
+        // Otherwise the caller or the next leader would end one member after the other.
+        traps.send(.hold(number: trap.number, build: trap.build, trap.subject)) { _ in }
+        refuse?(trap.refusal)
+        let turn = traps.turn.load(ordering: .relaxed)
+        if isEverywhere, turn > 0 {
+            traps.retire(because: trap.summary)
+            pause(Self.turnLength * turn)
+        }
+        traps.ledger.onTrap(())
+    }
+
+    /// Marks and reports a trap of the calling code, for a process that only pretends one.
+    ///
     /// - Returns: false outside a scope.
     @discardableResult
     package static func noteTrap(lacksMemory: Bool = false, pause: (Duration) -> Void = { _ in }) -> Bool {
-        guard let scope = current, !scope.isOver.load(ordering: .relaxed),
-            scope.thread.map({ $0 == scope.traps.ledger.thread() }) ?? true
-        else { return false }
-        let (subject, entry) = scope.finding
-        let isOutsideEntries = entry == nil && subject.activity != .state
-        guard isOutsideEntries || !lacksMemory else { return true }
-        let trap = scope.traps.record(subject.after(lacksMemory ? .ending : .trap), at: entry)
-        guard isOutsideEntries else { return true }
-        // Otherwise the caller or the next leader would end one member after the other.
-        scope.announce(trap)
-        if scope.isEverywhere, case let turn = scope.traps.turn.load(ordering: .relaxed), turn > 0 {
-            scope.traps.retire(because: trap.summary)
-            pause(turnLength * turn)
-        }
-        scope.traps.ledger.onTrap(())
+        guard let scope = ofCaller else { return false }
+        if !lacksMemory { scope.markTrap() }
+        scope.report(lacksMemory: lacksMemory, pause: pause)
+        WakeupBatch.flush()
         return true
-    }
-
-    /// For a trap outside any scope, such as in a detached task or a callback that an effect waits for. An effect is held
-    /// the second time that it outlasts such a trap, so that it cannot end one process after the other.
-    ///
-    /// - Parameter pause: lets the other effects end.
-    /// - Returns: whether any effect is suspected.
-    package static func noteStrayTrap(pause: (Duration) -> Void) -> Bool {
-        let begun = tasks.withLock { Array($0.values) }
-        guard !begun.isEmpty else { return false }
-        pause(.milliseconds(150))
-        let suspects = begun.filter { !$0.isOver.load(ordering: .relaxed) }.prefix(maximumSuspectCount)
-        for scope in suspects {
-            scope.traps.suspect(scope.finding.subject.adding(", or in other code while it ran")).map(scope.announce)
-        }
-        suspects.first?.traps.ledger.onTrap(())
-        return !suspects.isEmpty
-    }
-
-    private func announce(_ trap: Trap) {
-        traps.send(.hold(number: trap.number, build: trap.build, trap.subject)) { _ in }
-        refuse?(trap.refusal)
     }
 }
 

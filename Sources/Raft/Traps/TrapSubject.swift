@@ -6,6 +6,9 @@ package struct TrapSubject: Hashable, Sendable {
         case timer, query, effect
         /// Coding or migrating the whole state, or applying commands that cannot be told apart. No entry is passed over for it.
         case state
+
+        /// Whether the state holds such work under an id.
+        var hasItems: Bool { self == .timer || self == .effect }
     }
 
     package enum Failure: UInt8, Sendable {
@@ -19,17 +22,33 @@ package struct TrapSubject: Hashable, Sendable {
 
     package var activity: Activity
     package var failure = Failure.trap
-    /// Equal for all calls that are held together. For timers and effects it is the id in `raft timer` and `raft effect`.
+    /// Equal for all calls that are held together: those of one name to one actor. Empty for a whole ``family``.
     package var key: String
-    /// Equal for calls that run the same code; empty if they are never held together.
+    /// The name of the code, such as `account/deposit`; empty if it has none.
     package var family: String
+    /// Of a timer or an effect, its id in `raft timer` or `raft effect`. Otherwise the key.
+    package var item: String
     /// Such as `query "history" of wallet "ann", from raft://shop/client/app`.
     package var text: String
 
-    package init(_ activity: Activity, key: String, family: String = "", text: String) {
-        (self.activity, self.key, self.family) = (activity, key.cut(toBytes: 500), family.cut(toBytes: 200))
+    package init(_ activity: Activity, key: String, family: String = "", item: String? = nil, text: String) {
+        self.activity = activity
+        self.key = key.cut(toBytes: 500)
+        self.family = family.cut(toBytes: 200)
+        self.item = item ?? self.key
         self.text = text.cut(toBytes: 800)
     }
+
+    /// Stands for the command of an entry that has not been read yet.
+    init(unread entry: LogID) { self.init(.command, key: "\(entry)", text: "a command") }
+
+    /// Stands for all calls of a name.
+    package init(_ activity: Activity, name: String, because reason: String) {
+        let noun = activity == .command ? "message" : "\(activity)"
+        self.init(activity, key: "", family: name, text: "\(noun) \(name) is held everywhere, because \(reason)")
+    }
+
+    package var isName: Bool { key.isEmpty && !family.isEmpty }
 
     /// Names an encoded command without running the program's code.
     package init<Command: ReplicatedCommand>(_ bytes: ArraySlice<UInt8>, of _: Command.Type) {
@@ -49,7 +68,7 @@ package struct TrapSubject: Hashable, Sendable {
     func isSame(_ other: TrapSubject) -> Bool { (activity, key, family) == (other.activity, other.key, other.family) }
 
     func adding(_ words: String) -> TrapSubject {
-        TrapSubject(activity, key: key, family: family, text: text + words).after(failure)
+        TrapSubject(activity, key: key, family: family, item: item, text: text + words).after(failure)
     }
 
     func after(_ failure: Failure) -> TrapSubject {
@@ -62,6 +81,7 @@ package struct TrapSubject: Hashable, Sendable {
 
     /// What has happened.
     var report: String {
+        if isName { return MemberText.escaped(text) }
         let event =
             switch failure {
             case .trap: "the program has trapped"
@@ -90,7 +110,9 @@ extension [UInt8] {
 
     mutating func put(_ subject: TrapSubject) {
         self += [subject.activity.rawValue, subject.failure.rawValue]
-        for text in [subject.key, subject.family, subject.text] { put(text) }
+        // 0.5.0 must read this, and knows three texts. An id has no space.
+        let key = subject.item == subject.key ? subject.key : "\(subject.item) \(subject.key)"
+        for text in [key, subject.family, subject.text] { put(text) }
     }
 
     mutating func put(_ id: LogID) {
@@ -107,7 +129,13 @@ extension ByteReader {
         guard let activity = TrapSubject.Activity(rawValue: numbers.0),
             let failure = TrapSubject.Failure(rawValue: numbers.1)
         else { throw RaftError(.corrupt, "kind \(numbers) of a trap needs a later release") }
-        return TrapSubject(activity, key: try takeText(), family: try takeText(), text: try takeText()).after(failure)
+        var key = try takeText()
+        var item: String?
+        if activity.hasItems, let space = key.utf8.firstIndex(of: UInt8(ascii: " ")) {
+            item = String(decoding: key.utf8[..<space], as: UTF8.self)
+            key = String(decoding: key.utf8[space...].dropFirst(), as: UTF8.self)
+        }
+        return TrapSubject(activity, key: key, family: try takeText(), item: item, text: try takeText()).after(failure)
     }
 
     mutating func takeLogID() throws(RaftError) -> LogID {

@@ -27,12 +27,15 @@ struct TrappedEntries {
         /// The last entry that the rules have read.
         var readThrough: LogIndex
         var isReading = false
+        /// See ``TrapNote/Testimony/heldEntries``.
+        var heldEntries: [LogID] = []
         /// The number of ticks until the note is sent again.
         var resendsIn = 0
     }
 
     private static let tickInterval = Duration.milliseconds(50)
     private static let resendTickCount = 20
+    private static let maximumHeldEntryCount = 4096
 
     /// The traps at entries that are not reached yet, by index.
     private var ahead: [Trap] = []
@@ -108,7 +111,7 @@ struct TrappedEntries {
                 case .hold(let number, let build, let subject)?: traps.learn(subject, number: number, build: build)
                 case .withdrawal(let number)?: traps.unlearn(number)
                 case .passed(let entry)? where entry.index > base && !isLeftOut(entry):
-                    let subject = TrapSubject(.command, key: "\(entry)", text: "a command")
+                    let subject = TrapSubject(unread: entry)
                     let isInThisRun = entry.index > lastApplied && entry.index < batch.id(at: position).index
                     guard mayWait, isInThisRun, !announced.contains(entry) else {
                         traps.record(subject, at: entry, as: .wronglyApplied)
@@ -183,7 +186,7 @@ struct TrappedEntries {
         // Until the entry is read, it is not known to be the one that has trapped.
         guard wait.readThrough >= wait.place.entry.index else { return }
 
-        if traps.ledger.held.contains(where: { $0.number == number }) {
+        if traps.ledger.held.contains(where: { $0.number == number && $0.build == traps.ledger.build }) {
             let isReported = wait.rules.standing[number] != nil
             guard wait.place.standing == .neverApplied, !isReported else { return }
             // Without snapshots the entry stays in the log, and each new member would have to trap at it.
@@ -191,7 +194,7 @@ struct TrappedEntries {
             let subject = wait.trap.subject
             let report = TrapNote.Testimony(
                 number: number, entry: wait.place.entry, member: applier.settings.id, incarnation: traps.own,
-                timer: subject.activity == .timer ? subject.key : "")
+                timer: subject.activity.hasItems ? subject.item : "", heldEntries: wait.heldEntries)
             sendIfDue(.testimony(report), in: applier)
         } else if wait.place.standing == .perhapsApplied || wait.place.standing == .unfinished {
             // Such a trap is never reported, so there is nothing to withdraw.
@@ -230,10 +233,10 @@ struct TrappedEntries {
         if batch.firstIndex == wait.place.entry.index {
             // The log has another entry at this index, so the trap says nothing about it.
             guard batch.id(at: 0) == wait.place.entry else { return resume(forgetting: wait.trap, in: applier) }
-            if wait.place.standing == .unfinished {
-                // A process that was killed could not name the command.
+            if wait.place.standing != .passed, wait.trap.subject.isSame(TrapSubject(unread: wait.place.entry)) {
+                // The process that has ended has left only the id of the entry.
                 let subject = TrapSubject(batch[0], of: Context.Machine.Command.self)
-                applier.traps?.rename(&wait.trap, to: subject.after(.ending))
+                applier.traps?.rename(&wait.trap, to: subject.after(wait.trap.subject.failure))
             }
         }
         for position in 0..<batch.count {
@@ -241,11 +244,26 @@ struct TrappedEntries {
             if wait.rules.isDecided { return pass(wait, in: applier) }
             if wait.rules.withdrawn.contains(wait.trap.number) { return resume(forgetting: wait.trap, in: applier) }
         }
+        // The report must fit into an entry.
+        let room = min(Self.maximumHeldEntryCount, applier.settings.maximumCommandBytes / 32) - wait.heldEntries.count
+        wait.heldEntries += Self.heldEntries(in: batch, in: applier).filter { $0 != wait.place.entry }.prefix(room)
         wait.readThrough = batch.lastIndex
         wait.isReading = false
         self.wait = wait
         publishReason(for: wait, in: applier)
         readAhead(in: applier)
+    }
+
+    private static func heldEntries<Context: ApplierContext>(in batch: EntryBatch, in applier: isolated Context)
+        -> [LogID]
+    {
+        guard let ledger = applier.traps?.ledger, let members = applier.members, members.policy.version >= .heldNames
+        else { return [] }
+        let held = ledger.held.filter { $0.subject.activity == .command && !$0.subject.isHang }
+        let names = Set(HoldRules.names(among: held).map(\.subject.family))
+        guard !names.isEmpty else { return [] }
+        let commands = (0..<batch.count).map { batch[$0] }.filter { $0.kind == .command || $0.kind == .sessionCommand }
+        return commands.filter { names.contains(TrapSubject($0, of: Context.Machine.Command.self).family) }.map(\.id)
     }
 
     private mutating func resume(forgetting trap: Trap, in applier: isolated some ApplierContext) {
@@ -275,7 +293,8 @@ struct TrappedEntries {
     /// Removes the entries that are passed over, and fails the calls that wait for them.
     func passOver(in run: inout FilteredRun) {
         for (id, timers) in passed { run.leaveOut([id], trappedTimers: timers) }
-        let text = "the program has trapped in this command, which has no effect; see `raft held list`"
+        let text =
+            "the program has trapped in this command or in others of its name, so it has no effect; see `raft held list`"
         run.failLeftOutCalls(with: RaftError(.invalidConfiguration, text))
     }
 }

@@ -51,6 +51,12 @@ extension GroupTable {
             let members = needed.map { id in
                 Self.describe(id, lists.first { $0.host == id }, replicas[id]?[best.group], beside: best)
             }
+            // Only another build helps a replica that has trapped, and it serves nobody meanwhile.
+            let trapped = Set(needed.filter { replicas[$0]?[best.group]?.isTrapped == true })
+            let othersAreSound = members.allSatisfy {
+                trapped.contains($0.id) || $0.fault == nil || $0.answers && row.leader == nil
+            }
+            if ids.count == 1, ids.isSubset(of: trapped), othersAreSound { return nil }
             var group = StopRules.Group(leader: row.leader, members: members)
             group.durableZones = Int(clamping: best.durableZones)
             return StopRules.refusal(ofStopping: ids, in: group, noun: "host").map { (best.group, $0) }
@@ -72,7 +78,7 @@ extension GroupTable {
         let hasRole = role == .leader || role == (member.isVoter ? .follower : .learner)
         let lag = best.applied - min(replica.applied, best.applied)
         // A leader's problem may be about another member, such as the one that is to stop.
-        member.problem = host?.problem ?? (role == .leader ? nil : replica.problem)
+        member.problem = host?.problem ?? (role == .leader || replica.onlyHolds ? nil : replica.problem)
         member.followsLeader = hasRole && replica.term == best.term && replica.leader == best.leader
         member.isCaughtUp = replica.movingFrom == nil && !replica.isLacking && lag <= maximumLag
         return member

@@ -67,6 +67,7 @@ struct BatchAdmission<Machine: Application>: Sendable {
             commands.reserveCapacity(entries.count)
             for position in entries.indices {
                 current.enter(position)
+                conditions.traps?.noteProgress()
                 switch try decide(on: entries[position], conditions) {
                 case .notYet(let reason):
                     if commands.isEmpty { throw reason }

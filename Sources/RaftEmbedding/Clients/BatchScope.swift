@@ -33,13 +33,14 @@ final class BatchScope: BatchProgress {
 
     /// Not inlined: the optimizer may drop a store that only a trap would leave visible.
     @inline(never)
-    func enter(_ position: Int) { current.store(position, ordering: .relaxed) }
+    func enter(_ position: Int) {
+        current.store(position, ordering: .relaxed)
+        traps?.noteProgress()
+    }
 
     private func refuse(_ refusal: RaftError, _ responder: Responder) {
         let trapped = position
         let other = RaftError(.unavailable, "the node restarts, because its program has trapped in another call")
         responder.respond(count: count) { .failure(RPCStatus($0 == trapped ? refusal : other)) }
-        // This thread never ends the answers that it is collecting.
-        WakeupBatch.flush()
     }
 }

@@ -25,7 +25,8 @@ extension GroupList {
             replica.movingFrom = status.moves[name]
             replica.isLacking = status.lackingGroups.contains(name)
             replica.problem = failures[name]?.message
-            node?.withStatus { replica.add($0) }
+            let holdsSnapshots = node?.traps?.refusal(of: .savingState) != nil
+            node?.withStatus { replica.add($0, holdsSnapshots: holdsSnapshots) }
             if replica.problem == nil, node?.gate.isOutvoted == true {
                 replica.problem = "the state on host \(host.id) differs, and waits for the leader's snapshot"
             }
@@ -33,7 +34,8 @@ extension GroupList {
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
             }
-            replica.problem = node?.traps?.problems.first ?? replica.problem
+            if let traps = node?.traps { replica.add(traps) }
+            if host.template.environment.traps?.keepsFromStarting(group: name) == true { replica.isTrapped = true }
             replica.problem = replica.problem?.cut(toBytes: 300)
             replicas.append(replica)
         }
@@ -41,7 +43,15 @@ extension GroupList {
 }
 
 extension GroupList.Replica {
-    fileprivate mutating func add(_ node: NodeStatus) {
+    fileprivate mutating func add(_ traps: ReplicaTraps) {
+        isTrapped = traps.isWaiting
+        problem = traps.obstacles.first ?? problem
+        guard problem == nil else { return }
+        problem = traps.problems.first
+        onlyHolds = problem != nil
+    }
+
+    fileprivate mutating func add(_ node: NodeStatus, holdsSnapshots: Bool) {
         role = node.role.rawValue
         term = node.currentTerm.rawValue
         applied = node.lastApplied.rawValue
@@ -50,20 +60,22 @@ extension GroupList.Replica {
         voters = node.configuration?.voters ?? []
         learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
         durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
-        problem = Self.problem(of: node)
+        problem = Self.problem(of: node, holdsSnapshots: holdsSnapshots)
         if node.role == .stopped, node.stopReason == nil {
             role = "starting"
             problem = "the replica on host \(node.id) is starting or ending"
         }
     }
 
-    private static func problem(of node: NodeStatus) -> String? {
+    private static func problem(of node: NodeStatus, holdsSnapshots: Bool) -> String? {
         if let error = node.stopReason ?? node.logShortage { return "host \(node.id): \(error.message)" }
         if let peer = node.peers.first(where: { !$0.isReachable }) {
             return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
         }
         if let id = node.differingMembers.first { return "the state on host \(id) differs" }
-        if let problem = node.snapshotProblem { return "host \(node.id) makes no snapshots: \(problem)" }
+        if let problem = node.snapshotProblem, !holdsSnapshots {
+            return "host \(node.id) makes no snapshots: \(problem)"
+        }
         return node.peers.lazy.compactMap { peer in
             (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
         }.first

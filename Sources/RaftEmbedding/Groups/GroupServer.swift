@@ -204,6 +204,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
         } else {
             shared.repeatForMetrics { [replicas] in replicas.measureStates() }
         }
+        shared.exchangeHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
         shared.maintain(HostStore(host: host, replicas: replicas, memory: memory, disk: disk, backups: backupService))
     }
 

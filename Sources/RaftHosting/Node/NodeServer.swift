@@ -138,6 +138,7 @@ package final class NodeServer: Sendable {
         others[configuration.id] = nil
         shared.revocations.exchange.fetch(
             from: others, shared.routes, on: shared.loop.eventLoop, limits: shared.settings.limits)
+        shared.exchangeHolds { [weak node] in node.flatMap { HoldExchange.Cluster(of: $0) } }
         shared.server.announce { [weak node] in node?.generation }
         shared.releaseClients(afterHearing: others.count)
         shared.server.serve(.client, own.clients)

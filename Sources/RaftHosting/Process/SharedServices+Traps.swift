@@ -18,25 +18,20 @@ extension SharedServices {
                 "\(file.path) cannot be read: \(error.message). It may hold this member's promise not to apply an entry. Remove the file if `raft held list` shows no waiting entry on the other members; otherwise replace this member"
             )
         }
-        let marks = ApplyMarks.open(
-            in: directory.path, hasGroups: hasGroups, besides: Set(traps.compactMap(\.place?.entry)), logger: logger)
-        raft_trap_listen { lacksMemory in
-            let pause = { (time: Duration) in _ = usleep(UInt32(time / .microseconds(1))) }
-            // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
-            if TrapScope.noteTrap(lacksMemory: lacksMemory, pause: pause) || TrapScope.noteStrayTrap(pause: pause) {
-                pause(.milliseconds(300))
-            }
-        }
+        let build = "\(Release.build ?? "") \(configuration.applicationVersion)"
+        let marks = ProcessMarks.open(in: directory.path, build: build)
+        marks?.logSuspects(in: directory.path, hasGroups: hasGroups, to: logger)
+        onClose { marks?.scopes.explainEnd() }
+        Self.listenForTraps()
         let ledger = TrapLedger(
-            traps, build: "\(Release.build ?? "") \(configuration.applicationVersion)", applied: marks?.applied,
-            unfinished: marks?.unfinished ?? [:], seed: .random(in: .min ... .max),
-            thread: {
-                raft_trap_prepare_thread()
-                return raft_thread_id()
-            }, save: { (try? file.write($0)) != nil })
-        (configuration.environment.applyMarks, configuration.environment.traps) = (marks?.applying, ledger)
+            traps, build: build, applied: marks?.applied, scopes: marks?.scopes,
+            lastEnd: marks?.lastEnd ?? ProcessEnd(),
+            seed: .random(in: .min ... .max), prepareThread: { raft_trap_prepare_thread() },
+            save: { (try? file.write($0)) != nil })
+        configuration.environment.applyMarks = marks?.applying
+        configuration.environment.traps = ledger
         self.traps.withLock { $0 = ledger }
-        for trap in ledger.held { logger.error("\(Self.place(trap.cluster))\(trap.summary); see `raft held list`") }
+        for trap in ledger.listed { logger.error("\(Self.place(trap.cluster))\(trap.summary); see `raft held list`") }
         let isEnding = Locked(false)
         every(HangWatch.interval) { [logger, loop, preparation, endsAfterHang = settings.endsAfterHang] in
             for hang in ledger.hangs.look() { logger.error("\(Self.place(hang.cluster))\(hang.text)") }
@@ -44,8 +39,39 @@ extension SharedServices {
             guard endsAfterHang, let hang = ledger.hangs.endless, !isEnding.withLock({ exchange(&$0, with: true) })
             else { return }
             logger.error("\(Self.place(hang.cluster))\(hang.text); this process ends, so that it can be restarted")
+            marks?.scopes.explainEnd()
             ledger.onTrap(())
             loop.after(.seconds(1), Block { _exit(1) })
+        }
+    }
+
+    private static func listenForTraps() {
+        // The first use of each allocates, which the signal handler must not do.
+        _ = TrapScope.ofCaller
+        _ = WakeupBatch.ofThisThread
+        raft_trap_listen(
+            { trap in
+                guard let trap, let scope = TrapScope.ofCaller else { return }
+                if !trap.pointee.lacks_memory { trap.pointee.is_named = scope.markTrap() }
+                trap.pointee.scope = Unmanaged.passRetained(scope).toOpaque()
+                trap.pointee.wakeups = WakeupBatch.ofThisThread
+            },
+            { trap in
+                guard let trap = trap?.pointee, let address = trap.scope else { return }
+                WakeupBatch.flush(abandoned: trap.wakeups)
+                let scope = Unmanaged<TrapScope>.fromOpaque(address).takeUnretainedValue()
+                scope.report(lacksMemory: trap.lacks_memory) { _ = usleep(UInt32($0 / .microseconds(1))) }
+            })
+    }
+
+    /// Begins to swap holds with the other members.
+    ///
+    /// - Parameter cluster: called on the nodes' loop; returns nil while the members are not known.
+    package func exchangeHolds(in cluster: @escaping @Sendable () -> HoldExchange.Cluster?) {
+        guard let holds = traps.withLock({ $0 }).map(HoldExchange.init) else { return }
+        revocations.exchange.carry(holds)
+        every(HoldExchange.interval, atOnce: true) { [preparation] in
+            if let cluster = cluster() { preparation.post(Block { holds.update(cluster) }) }
         }
     }
 
@@ -54,21 +80,30 @@ extension SharedServices {
         return group.isEmpty ? "" : "group \(MemberText.escaped(group)): "
     }
 
-    /// Lists what this process holds and what hangs in it, or ends holds.
+    /// Lists what this process holds and what hangs in it, or begins or ends holds.
     func serveHeld(_ call: ServerCall, _ request: HeldRequest) {
         let ledger = traps.withLock { $0 }
         @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [HangWatch.Hang] = []) {
             let items = traps.map {
                 HeldResponse.Item(
-                    id: $0.id, group: $0.group, kind: "\($0.subject.activity)", key: $0.subject.key, text: $0.summary)
+                    id: $0.id, group: $0.group, kind: "\($0.subject.activity)", key: $0.subject.item, text: $0.summary)
             }
             let hanging = hangs.prefix(100).map {
                 HeldResponse.Item(id: "", group: Trap.group(of: $0.cluster), kind: "hang", key: "", text: $0.text)
             }
             call.respond(HeldResponse(node: settings.node.id, items: items + hanging).encoded())
         }
+        if !request.name.isEmpty {
+            guard let activity = request.activity else {
+                return call.fail(RPCStatus(refusing: "only the name of a message, timer, query or effect can be held"))
+            }
+            let action = "hold the \(activity) \(MemberText.escaped(request.name.cut(toBytes: 200)))"
+            return audit.serve(call, .application, action) { [preparation] call in
+                preparation.post(Block { respond(call, ledger.map { [$0.hold(activity, named: request.name)] } ?? []) })
+            }
+        }
         guard !request.release.isEmpty else {
-            return respond(call, ledger?.held ?? [], hangs: ledger?.hangs.all ?? [])
+            return respond(call, ledger?.listed ?? [], hangs: ledger?.hangs.all ?? [])
         }
         audit.serve(call, .application, "end the hold \(MemberText.escaped(request.release.cut(toBytes: 64)))") {
             [preparation] call in

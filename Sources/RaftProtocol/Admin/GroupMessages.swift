@@ -95,6 +95,10 @@ package struct GroupList: Hashable, MappedMessage {
         package var movingFrom: NodeID?
         /// Whether it does not hold all its data and its vote yet.
         package var isLacking = false
+        /// Whether it serves although it has a problem, because that is a hold.
+        package var onlyHolds = false
+        /// Whether it waits before an entry, or cannot start, because its program has trapped.
+        package var isTrapped = false
         package var durableZones: UInt64 = 0
 
         package init(of group: String) { self.group = group }
@@ -227,6 +231,8 @@ extension GroupList.Replica: MappedMessage {
         field(&generation, &message.generation)
         field(&movingFrom, &message.moving_from)
         field(&isLacking, &message.is_lacking)
+        field(&onlyHolds, &message.only_holds)
+        field(&isTrapped, &message.is_trapped)
         field(&durableZones, &message.durable_zones)
     }
 }

@@ -7,12 +7,25 @@ internal import RaftTransport
 package struct HeldRequest: Hashable, MappedMessage {
     /// The id of the hold to end; empty to list them.
     package var release: String
+    /// The name to hold, and its kind; empty for none.
+    package var name = ""
+    private var kind = ""
 
     package init(release: String = "") { self.release = release }
+
+    package init(holding activity: TrapSubject.Activity, named name: String) {
+        release = ""
+        kind = "\(activity)"
+        self.name = name
+    }
+
+    package var activity: TrapSubject.Activity? { [.command, .timer, .query, .effect].first { "\($0)" == kind } }
 
     package static let format = MessageFormat(raft__admin__v1__held_request__init, Self())
     package mutating func map(_ message: inout Raft__Admin__V1__HeldRequest, _ field: FieldMapper) {
         field(&release, &message.release)
+        field(&name, &message.name)
+        field(&kind, &message.kind)
     }
 }
 

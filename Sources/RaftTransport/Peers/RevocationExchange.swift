@@ -8,6 +8,8 @@ package import Raft
 ///
 /// Whoever dials a member sends its lists before anything else. It then asks once a second, and either side sends its lists
 /// again if they have changed. Lists may be long, so a worker thread reads them.
+///
+/// These calls are the only regular ones between processes of every kind, so they also carry the reports of a `HoldExchange`.
 package final class RevocationExchange: Sendable {
     /// `raft.peer.v1.Revocations`.
     struct Message {
@@ -15,21 +17,26 @@ package final class RevocationExchange: Sendable {
         var known: UInt64 = 0
         var version: UInt64
         var lists: [UInt8] = []
+        var holds: [UInt8] = []
 
         var encoded: [UInt8] {
             var message = Raft__Peer__V1__Revocations()
             raft__peer__v1__revocations__init(&message)
             (message.known, message.version) = (known, version)
             return ProtobufCodec.lending(lists) { lists in
-                message.lists = lists
-                return ProtobufCodec.encode(message)
+                ProtobufCodec.lending(holds) { holds in
+                    message.lists = lists
+                    message.holds = holds
+                    return ProtobufCodec.encode(message)
+                }
             }
         }
 
         static func decode(_ bytes: [UInt8]) throws(RPCStatus) -> Message {
             try ProtobufCodec.decode(bytes, budget: 4 << 20, unpack: raft__peer__v1__revocations__unpack) {
                 Message(
-                    known: $0.pointee.known, version: $0.pointee.version, lists: ProtobufCodec.bytes($0.pointee.lists))
+                    known: $0.pointee.known, version: $0.pointee.version, lists: ProtobufCodec.bytes($0.pointee.lists),
+                    holds: ProtobufCodec.bytes($0.pointee.holds))
             }
         }
     }
@@ -41,6 +48,7 @@ package final class RevocationExchange: Sendable {
     private let contexts: [TLSContext]
     private let logger: Logger
     private let older = Locked<Set<NodeID>>([])
+    private let holds = Locked<HoldExchange?>(nil)
     private let worker: any Loop
     private let startedEmpty = Locked(false)
     /// The members that have called since the start.
@@ -107,6 +115,17 @@ package final class RevocationExchange: Sendable {
     /// each connection, so its answer arrives before any vote of that member.
     package var olderMembers: Set<NodeID> { older.withLock { $0 } }
 
+    package func carry(_ exchange: HoldExchange) { holds.withLock { $0 = exchange } }
+
+    private func holdReport(for member: Principal) -> [UInt8] {
+        guard let id = member.node else { return [] }
+        return holds.withLock { $0 }?.report(for: id) ?? []
+    }
+
+    private func take(holdReport: [UInt8], from member: Principal) {
+        if let id = member.node { holds.withLock { $0 }?.receive(holdReport, from: id) }
+    }
+
     private func heard(_ member: NodeID?, isOlder: Bool) {
         if let member { older.withLock { $0 = isOlder ? $0.union([member]) : $0.subtracting([member]) } }
     }
@@ -128,11 +147,15 @@ package final class RevocationExchange: Sendable {
             do throws(RPCStatus) {
                 let request = try Message.decode(call.request)
                 heard(call.principal.node, isOlder: false)
+                take(holdReport: request.holds, from: call.principal)
                 let isFirst = callers.withLock { $0.insert(call.principal).inserted }
                 take(request.lists, from: call.principal, atOnce: isFirst && startedEmpty.withLock { $0 }) { [self] in
                     let own = own
                     call.respond(
-                        Message(version: own.version, lists: request.known == own.version ? [] : own.lists).encoded)
+                        Message(
+                            version: own.version, lists: request.known == own.version ? [] : own.lists,
+                            holds: holdReport(for: call.principal)
+                        ).encoded)
                 }
             } catch {
                 call.fail(error)
@@ -153,7 +176,9 @@ package final class RevocationExchange: Sendable {
         let (own, socket, server) = (own, sockets.current, sockets.server)
         let version = socket.outbox.wireVersion
         let isNew = own.version != sent
-        let request = Message(known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [])
+        let request = Message(
+            known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [],
+            holds: holdReport(for: server))
         let call = ClientCall(
             PeerMethods.revocations, request.encoded, deadline: .now() + .seconds(30), endsInDoubt: false)
         call.onCompletion { [self, weak sockets, eventLoop = socket.channel.eventLoop] result in
@@ -162,6 +187,7 @@ package final class RevocationExchange: Sendable {
             let isOld = result.failure?.code == .unimplemented
             if answer != nil || isOld {
                 heard(server.node, isOlder: isOld && version == .first)
+                take(holdReport: answer?.holds ?? [], from: server)
                 take(answer?.lists ?? [], from: server)
             }
             guard !isOld else { return }

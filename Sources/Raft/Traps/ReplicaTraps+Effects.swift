@@ -1,0 +1,40 @@
+internal import Synchronization
+
+extension ReplicaTraps {
+    /// An attempt of an effect, which the next start suspects if the process ends during it.
+    package struct EffectMark: Sendable {
+        fileprivate let work: ProcessEnd.Work
+        fileprivate let slot: ScopeMarks.Slot?
+        /// How many processes have ended during this effect.
+        fileprivate let endCount: Int
+    }
+
+    /// Effects that were running at so many ends run one at a time, so that the next end has a single suspect.
+    private static let endCountOfTrial = 2
+
+    /// Marks an attempt as running, until ``end(_:)``.
+    ///
+    /// - Throws: if it must wait for another ``holdsRevision``.
+    package func begin(effect subject: TrapSubject) throws(RaftError) -> EffectMark {
+        if let refusal = refusal(of: subject) { throw refusal }
+        let work = ProcessEnd.Work(cluster: cluster, subject: subject)
+        let endCount = ledger.all.count { work.isSuspected(by: $0, of: ledger.build) }
+        if endCount >= Self.endCountOfTrial, ledger.isTryingSuspect.exchange(true, ordering: .relaxed) {
+            throw RaftError(
+                .unavailable, "the process has ended twice during several effects, so they run one at a time")
+        }
+        let slot = ledger.scopes?.take()
+        if let slot { ledger.scopes?.write(work, as: .effect, in: slot) }
+        return EffectMark(work: work, slot: slot, endCount: endCount)
+    }
+
+    /// Call it once, when the attempt has returned or thrown. That clears the effect of suspicion.
+    package func end(_ mark: EffectMark) {
+        if let slot = mark.slot { ledger.scopes?.giveBack(slot) }
+        guard mark.endCount > 0 else { return }
+        ledger.change { $0.removeAll { mark.work.isSuspected(by: $0, of: ledger.build) } }
+        guard mark.endCount >= Self.endCountOfTrial else { return }
+        ledger.isTryingSuspect.store(false, ordering: .relaxed)
+        ledger.announceRevision()
+    }
+}
