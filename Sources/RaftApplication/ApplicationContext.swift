@@ -52,7 +52,8 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// A time that has passed counts as ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
-        guard timers.heldCount == 0 || timers.dueTime(of: timer) != .trapped else { return }
+        // Before that version, nothing else would keep the timer from trapping again.
+        if clusterVersion < .heldNames, timers.heldCount > 0, timers.dueTime(of: timer) == .trapped { return }
         timers.set(timer, at: max(time, earliestDueTime))
     }
 

@@ -52,7 +52,9 @@ package struct Trap: Hashable, Sendable {
     package var state = State.local
 
     /// The same on all members for the same subject.
-    package var id: String {
+    package var id: String { Self.id(of: subject, in: cluster) }
+
+    package static func id(of subject: TrapSubject, in cluster: String) -> String {
         let key = subject.isName ? subject.family : subject.key
         let hash = StableHash.fnv("\(cluster) \(subject.activity.rawValue) \(key)".utf8)
         return String(hash >> 32 | 1 << 31, radix: 16)

@@ -1,7 +1,7 @@
 struct HeldCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "held", abstract: "List, retry and drop what is held after a trap in the program.",
-        subcommands: [HeldList.self, HeldRetry.self, HeldDrop.self])
+        subcommands: [HeldList.self, HeldAdd.self, HeldRetry.self, HeldDrop.self])
 }
 
 struct HeldList: AsyncParsableCommand {

@@ -19,11 +19,15 @@ struct HeldTable {
 
     /// - Parameter id: of a hold to end; then the table has what was ended.
     init(_ options: ClientOptions, releasing id: String = "") async throws {
+        try await self.init(options, asking: HeldRequest(release: id))
+    }
+
+    init(_ options: ClientOptions, asking request: HeldRequest) async throws {
         let answers = try await options.withAdmin(saysWaiting: false) { client, context in
             var endpoints = context.endpoints
             let hosts = (try? await GroupTable(client, context, onlyHosts: true))?.hosts ?? []
             endpoints += hosts.map(\.endpoint).filter { !endpoints.contains($0) }
-            let results = await client.askEach(endpoints) { try await client.held(HeldRequest(release: id), at: $0) }
+            let results = await client.askEach(endpoints) { try await client.held(request, at: $0) }
             if results.allSatisfy({ $0.result.failure != nil }), let error = results.first?.result.failure {
                 throw error
             }

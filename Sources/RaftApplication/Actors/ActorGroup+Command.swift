@@ -107,7 +107,8 @@ extension ActorGroup.Command {
             let name = try? Head.text(from: &reader)
         else { return nil }
         return TrapSubject(
-            .command, key: "\(kind)/\(name)/\(id)", text: "message \(name) to \(kind) \(id.debugDescription)")
+            .command, key: "\(kind)/\(name)/\(id)", family: "\(kind)/\(name)",
+            text: "message \(name) to \(kind) \(id.debugDescription)")
     }
 }
 

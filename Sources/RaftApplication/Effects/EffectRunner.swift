@@ -26,11 +26,6 @@ package struct EffectRunner: Sendable {
             [weak node] effect, id, which, ended in
             guard let node else { return ended(CancellationError()) }
             let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id, of: Machine.self) }
-            if let refusal = node.traps?.refusal(ofEffect: subject(), in: Machine.self)
-                ?? node.traps?.refusal(ofEffect: TrapSubject(limitsOf: effect, id, of: Machine.self), in: Machine.self)
-            {
-                return ended(refusal)
-            }
             let run: @Sendable () async throws -> Void = { [traps = node.traps] in
                 try await threads.run(in: which.queue) {
                     guard let traps else { return try await perform(effect, id, which) }

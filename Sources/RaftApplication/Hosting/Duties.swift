@@ -25,6 +25,7 @@ package struct EffectPerformer<Effect>: Sendable {
 /// Carries out the ``DutyRules`` while a node leads. It has no task, so the simulator can run it.
 final class Duties<Machine: Application>: Sendable {
     typealias Node = RaftNode<HostedApplication<Machine>>
+    private typealias Entry = HostedCommand<Machine.Command>
 
     private struct State {
         /// The term that the node leads.
@@ -36,6 +37,9 @@ final class Duties<Machine: Application>: Sendable {
         var performer: EffectPerformer<Machine.Effect>?
         var counts = (timers: 0, held: 0, effects: 0)
         var failureCount = 0
+        /// The `ReplicaTraps.holdsRevision` that the rules and `timerHolds` have followed.
+        var holdsRevision: Int?
+        var timerHolds = TimerHolds()
         var warnedAt: Instant?
         var checksTimeAt = Instant.zero
     }
@@ -66,6 +70,7 @@ final class Duties<Machine: Application>: Sendable {
         sender = receiver.map { MessageSender(node, beside: $0, logger: logger) }
         receiver?.onResume.set { [weak self] in self?.lookSoon() }
         sender?.onNews.set { [weak self] in self?.lookSoon() }
+        node.traps?.observeHolds { [weak self] in self?.lookSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
@@ -87,6 +92,9 @@ final class Duties<Machine: Application>: Sendable {
     }
 
     var failures: [EffectID: DutyRules.Failure] { state.withLock { $0.rules?.failures ?? [:] } }
+
+    /// With the reason of each. Empty unless the node leads.
+    var heldEffects: [EffectID: String] { state.withLock { $0.rules?.held ?? [:] } }
 
     /// Nil unless the node leads and has caught up.
     var status: AgendaStatus? {
@@ -179,11 +187,13 @@ final class Duties<Machine: Application>: Sendable {
     private func act(on context: ApplicationContext<Machine>) {
         guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
         let traps = node?.traps
+        let holds = traps.map(followHolds)
+        let timerHolds = context.clusterVersion >= .heldNames ? holds : nil
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {
             for id in state.withLock({ $0.rules?.newEffects(in: context) ?? [] }) {
-                limits[id] = context.effects[id].map { Self.limits(of: $0, id, traps) }
+                limits[id] = context.effects[id].flatMap { self.limits(of: $0, id, in: term) }
             }
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
@@ -196,6 +206,7 @@ final class Duties<Machine: Application>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
+                timerHolds: timerHolds,
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
@@ -210,14 +221,22 @@ final class Duties<Machine: Application>: Sendable {
                 : try? traps.runOnState(.savingState) {
                     context.effects.report(report, through: context.entry.index, of: Machine.self)
                 }
-            propose(report, noted: noted ?? report, in: term)
+            var content = Entry.Content.upkeep(.unstamped, done: noted ?? report)
+            if let timerHolds, !timerHolds.isEmpty || step.resumesTimers {
+                content = .repair(
+                    .unstamped, .guardedUpkeep(done: noted ?? report, holds: timerHolds, resumes: step.resumesTimers))
+            }
+            propose(content, reporting: report, in: term)
         }
         for (attempt, queue) in zip(step.start, step.queues) {
             guard let effect = context.effects[attempt.id] else { continue }
             let which = EffectAttempt(number: attempt.number, term: term, queue: queue)
-            performer?.perform(effect, attempt.id, which) { [self] in ended(attempt, in: term, $0) }
+            if let performer { start(attempt, of: effect, as: which, by: performer) }
         }
-        for (attempt, reason) in step.giveUp { giveUp(attempt, because: reason, in: term) }
+        for (attempt, reason) in step.giveUp {
+            if let effect = context.effects[attempt.id], holdIfRefused(effect, attempt.id, in: term) { continue }
+            giveUp(attempt, because: reason, in: term)
+        }
         if let id = step.stuck.first, isTimeToWarn(now) {
             logger.warning(
                 "effect \(id) has timed out, and ignores its cancellation; it has lost its slot. Make the closure of performEffects end when its task is cancelled"
@@ -234,10 +253,56 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
-    private static func limits(of effect: Machine.Effect, _ id: EffectID, _ traps: ReplicaTraps?) -> EffectLimits {
-        let subject: @Sendable () -> TrapSubject = { TrapSubject(limitsOf: effect, id, of: Machine.self) }
-        guard traps?.refusal(ofEffect: subject(), in: Machine.self) == nil else { return EffectLimits(queue: "(held)") }
+    /// Lets the held effects try again if the holds have changed, and returns the holds of timers.
+    private func followHolds(_ traps: ReplicaTraps) -> TimerHolds {
+        let revision = traps.holdsRevision
+        return state.withLock { state in
+            if state.holdsRevision != revision {
+                state.holdsRevision = revision
+                state.timerHolds = TimerHolds(traps)
+                state.rules?.resumeHeld()
+            }
+            return state.timerHolds
+        }
+    }
+
+    private func holdIfRefused(_ effect: Machine.Effect, _ id: EffectID, in term: Term) -> Bool {
+        guard let refusal = node?.traps?.refusal(of: TrapSubject(effect: effect, id, of: Machine.self)) else {
+            return false
+        }
+        hold(id, because: refusal, in: term)
+        return true
+    }
+
+    private func hold(_ id: EffectID, because refusal: RaftError, in term: Term) {
+        state.withLock { if $0.term == term { $0.rules?.hold(id, because: refusal.message) } }
+        // Its slot may be free now.
+        lookSoon()
+    }
+
+    /// Nil if the effect is held.
+    private func limits(of effect: Machine.Effect, _ id: EffectID, in term: Term) -> EffectLimits? {
+        if holdIfRefused(effect, id, in: term) { return nil }
+        let traps = node?.traps
+        let subject: @Sendable () -> TrapSubject = {
+            TrapSubject(effect: effect, id, of: Machine.self, in: "limits(of:)")
+        }
         return traps.run(subject) { Machine.limits(of: effect) }
+    }
+
+    private func start(
+        _ attempt: DutyRules.Attempt, of effect: Machine.Effect, as which: EffectAttempt,
+        by performer: EffectPerformer<Machine.Effect>
+    ) {
+        let traps = node?.traps
+        let mark: ReplicaTraps.EffectMark?
+        do { mark = try traps?.begin(effect: TrapSubject(effect: effect, attempt.id, of: Machine.self)) } catch {
+            return hold(attempt.id, because: error, in: which.term)
+        }
+        performer.perform(effect, attempt.id, which) { [self] error in
+            if let mark { traps?.end(mark) }
+            ended(attempt, in: which.term, error)
+        }
     }
 
     /// Looks every ten seconds, and repeats a warning after ten minutes.
@@ -272,9 +337,8 @@ final class Duties<Machine: Application>: Sendable {
             })
     }
 
-    private func propose(_ report: [EffectID], noted: [EffectID], in term: Term) {
-        let command = HostedCommand<Machine.Command>(
-            .upkeep(.unstamped, done: noted), requiredVersion: Machine.firstVersion)
+    private func propose(_ content: Entry.Content, reporting report: [EffectID], in term: Term) {
+        let command = Entry(content, requiredVersion: Machine.firstVersion)
         node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
             let (isApplied, now) = ((try? result.get()) != nil, loop.now)
             state.withLock { if $0.term == term { $0.rules?.proposed(report, isApplied: isApplied, now: now) } }

@@ -6,6 +6,8 @@ struct DutyRules {
     struct Step {
         /// Propose an entry that fires the due timers, and says that these effects are done.
         var upkeep: [EffectID]?
+        /// Whether that entry also resumes the timers whose hold has ended.
+        var resumesTimers = false
         var start: [Attempt] = []
         /// The queue of each of these.
         var queues: [String] = []
@@ -49,6 +51,12 @@ struct DutyRules {
     private var earliestStart: Instant?
     private var stuckCounts: [EffectID: Int] = [:]
     private(set) var failures: [EffectID: Failure] = [:]
+    /// The effects that wait for the end of a hold, with its reason. They are in no queue.
+    private(set) var held: [EffectID: String] = [:]
+    /// Those whose hold has ended since the last step.
+    private var resumed: [EffectID] = []
+    /// What the last entry for timers has held; nil if that is not known.
+    private var proposedHolds: TimerHolds?
     private var beganAt: Instant?
     private var done: [EffectID] = []
     private var isProposing = false
@@ -65,10 +73,11 @@ struct DutyRules {
     ///   - isAhead: whether `time` is ahead of the wall clocks.
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
-    ///   - limits: asked once for each of the ``newEffects(in:)``.
+    ///   - timerHolds: nil if entries cannot name holds.
+    ///   - limits: asked once for each of the ``newEffects(in:)`` that is not held.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
-        slotCount: Int, timeout: Duration = .seconds(60),
+        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds? = nil,
         limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
         let patience = min(timeout, .seconds(1 << 30)) + Self.grace
@@ -82,11 +91,13 @@ struct DutyRules {
         if !running.isEmpty { wake = min(wake ?? now + .seconds(1), now + .seconds(1)) }
         if !isProposing {
             let forTimers = nextUpkeep(context, isAhead: isAhead, now).map { now + min($0 - time, longestSleep) }
-            if let wanted = done.isEmpty ? forTimers : now {
+            step.resumesTimers = context.timers.heldCount > 0 && timerHolds != proposedHolds
+            if let wanted = done.isEmpty && !step.resumesTimers ? forTimers : now {
                 let due = max(wanted, proposesAfter ?? wanted)
                 if due <= now { step.upkeep = takeReport() } else { wake = min(wake ?? due, due) }
             }
         }
+        if step.upkeep != nil { proposedHolds = timerHolds }
         if let wake, wakesAt.map({ $0 <= now || wake < $0 }) ?? true {
             wakesAt = wake
             step.wake = wake - now
@@ -120,15 +131,34 @@ struct DutyRules {
     }
 
     /// Forgets the failures of an effect that is no longer pending.
-    mutating func dropped(_ id: EffectID) { (failures[id], stuckCounts[id], ownLimits[id]) = (nil, nil, nil) }
+    mutating func dropped(_ id: EffectID) {
+        failures[id] = nil
+        stuckCounts[id] = nil
+        ownLimits[id] = nil
+        held[id] = nil
+    }
+
+    /// Lets one of the ``newEffects(in:)`` wait, or one whose attempt the last step has asked for. That attempt does not count.
+    mutating func hold(_ id: EffectID, because reason: String) {
+        held[id] = reason
+        guard let attempt = running.removeValue(forKey: id) else { return }
+        queues[attempt.limits.queue]?.freeSlot(isRetry: attempt.number > 1)
+    }
+
+    /// Makes all held effects new again. The caller holds those again that must go on waiting.
+    mutating func resumeHeld() {
+        resumed += held.keys.sorted()
+        held = [:]
+    }
 
     /// Those that the next step puts into their queues.
     func newEffects(in context: ApplicationContext<some Application>) -> [EffectID] {
-        Array(
-            sequence(state: cursor) { last in
-                last = context.effects.first(after: last)
-                return last
-            })
+        resumed
+            + Array(
+                sequence(state: cursor) { last in
+                    last = context.effects.first(after: last)
+                    return last
+                })
     }
 
     private mutating func takeReport() -> [EffectID] {
@@ -141,13 +171,16 @@ struct DutyRules {
     private mutating func enqueue<Machine>(
         _ context: ApplicationContext<Machine>, _ limitsOf: (Machine.Effect, EffectID) -> EffectLimits
     ) {
-        while let id = context.effects.first(after: cursor), let effect = context.effects[id] {
+        guard context.effects.count > 0 else { return }
+        for id in newEffects(in: context) {
+            cursor = max(cursor ?? id, id)
+            guard held[id] == nil, let effect = context.effects[id] else { continue }
             let limits = limitsOf(effect, id)
             queues[limits.queue, default: EffectQueue()].append(id)
             queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
             if limits != EffectLimits(queue: limits.queue) { ownLimits[id] = limits }
-            cursor = id
         }
+        resumed = []
     }
 
     private mutating func fillSlots<Machine>(
@@ -215,6 +248,7 @@ struct DutyRules {
         guard !isApplied else { return }
         done += report
         proposesAfter = now + Self.pauses.lowerBound
+        proposedHolds = nil
     }
 }
 

@@ -89,7 +89,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             context.begin(id, at: time, for: nil)
             if let effect = context.effects[effectID] {
                 context.effects.remove(effectID)
-                part { TrapSubject(givingUp: effect, effectID, of: Machine.self) }
+                part { TrapSubject(effect: effect, effectID, of: Machine.self, in: "gaveUp") }
                 defer { part(nil) }
                 try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
             }
@@ -97,6 +97,9 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         case .repair(let time, let repair):
             context.begin(id, at: time, for: nil)
             try context.apply(repair)
+            if case .guardedUpkeep(let done, let holds, _) = repair {
+                try keepUp(done: done, holds: holds, noting: part)
+            }
             return HostedOutput(content: .upkeep)
         case .messages(let time, let entry):
             context.begin(id, at: time, for: nil)
@@ -107,17 +110,28 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             return HostedOutput(content: acknowledgement.map { .acknowledgement($0) } ?? .upkeep)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
-            context.effects.finish(done, of: Machine.self)
-            if context.clusterVersion >= .upkeepOfKeys { context.keys.forget(through: context.now) }
-            // A timer that is set now waits for the next entry, so none can keep this one from ending.
-            let mark = context.timers.mark
-            for _ in 0..<Self.maximumTimersPerEntry {
-                guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
-                part { TrapSubject(timer: timer, of: Machine.self) }
-                defer { part(nil) }
-                do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
-            }
+            try keepUp(done: done, holds: TimerHolds(), noting: part)
             return HostedOutput(content: .upkeep)
+        }
+    }
+
+    /// Forgets the effects that are done, and fires the timers that are due.
+    private mutating func keepUp(
+        done: [EffectID], holds: TimerHolds, noting part: ((@Sendable () -> TrapSubject)?) -> Void
+    ) throws {
+        context.effects.finish(done, of: Machine.self)
+        if context.clusterVersion >= .upkeepOfKeys { context.keys.forget(through: context.now) }
+        // A timer that is set now waits for the next entry, so none can keep this one from ending.
+        let mark = context.timers.mark
+        for _ in 0..<Self.maximumTimersPerEntry {
+            guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
+            part { TrapSubject(timer: timer, of: Machine.self) }
+            defer { part(nil) }
+            if holds.contains(timer, of: Machine.self) {
+                context.timers.set(timer, at: .trapped)
+                continue
+            }
+            do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
         }
     }
 

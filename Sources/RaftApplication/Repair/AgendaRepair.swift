@@ -14,6 +14,10 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     case skippedUpkeep(done: [UInt8])
     /// The same if the timers that have trapped are known by their ids. The others stay due.
     case passedUpkeep(done: [UInt8], timers: [String])
+    /// Stands for a `giveUp` that has trapped, and is never in a log.
+    case passedGiveUp(EffectID)
+    /// An upkeep entry that puts held timers aside instead of firing them. It needs `ClusterVersion.heldNames`.
+    case guardedUpkeep(done: [EffectID], holds: TimerHolds, resumes: Bool)
 
     static let clusterVersion = ClusterVersion.standbys
 }
@@ -21,7 +25,7 @@ enum AgendaRepair: ReplicatedCommand, Codable {
 extension LeaderTime {
     /// The due time of a timer that waits for an operator. To earlier releases it is just a distant time.
     static let held = LeaderTime(nanoseconds: .max - 1)
-    /// The same for one that has trapped. The application cannot set it again, which would end every member again.
+    /// The same for one that waits for the end of a hold.
     static let trapped = LeaderTime(nanoseconds: .max - 2)
 
     var isHeld: Bool { self == .held || self == .trapped }
@@ -34,7 +38,8 @@ extension HostedCommand {
         let entry = try? HostedCommand<OpaqueCommand>(decoding: payload[...])
         if case .repair(let time, .giveUp(let id, _))? = entry?.content {
             var bytes: [UInt8] = []
-            HostedCommand(.repair(time, .giveUp(id, reason: nil)), requiredVersion: 0).encode(into: &bytes)
+            let repair: AgendaRepair = timers.isEmpty ? .giveUp(id, reason: nil) : .passedGiveUp(id)
+            HostedCommand(.repair(time, repair), requiredVersion: 0).encode(into: &bytes)
             return bytes
         }
         if case .messages(let time, .delivery(let delivery))? = entry?.content {
@@ -42,7 +47,14 @@ extension HostedCommand {
             HostedCommand(.messages(time, .delivery(delivery.skipped)), requiredVersion: 0).encode(into: &bytes)
             return bytes
         }
-        guard case .upkeep(let time, let done)? = entry?.content else { return nil }
+        switch entry?.content {
+        case .upkeep(let time, let done)?, .repair(let time, .guardedUpkeep(let done, _, _))?:
+            return replacement(forUpkeepAt: time, done: done, timers: timers)
+        default: return nil
+        }
+    }
+
+    private static func replacement(forUpkeepAt time: LeaderTime, done: [EffectID], timers: Set<String>) -> [UInt8] {
         var (ids, bytes) = ([UInt8](), [UInt8]())
         for id in done {
             ids.put(id.index.rawValue)
@@ -61,8 +73,10 @@ extension ApplicationContext {
         switch repair {
         case .dropTimer(let bytes): timers.cancel(try timer(bytes))
         case .giveUp(let id, _): effects.remove(id)
+        case .passedGiveUp(let id): if clusterVersion < .heldNames { effects.remove(id) }
+        case .guardedUpkeep(_, let holds, let resumes): if resumes { resumeTimers(except: holds) }
         case .resumeTimer(let bytes):
-            let named = try bytes.map { [try timer($0)] } ?? timers.records.map(\.timer)
+            let named = try bytes.map { [try timer($0)] } ?? timers.heldRecords.map(\.timer)
             for timer in named where timers.dueTime(of: timer)?.isHeld == true { timers.set(timer, at: now) }
         case .resetTime(let from, let to, let movesTimers):
             let (from, to) = (LeaderTime(nanoseconds: from), LeaderTime(nanoseconds: to))
@@ -72,8 +86,9 @@ extension ApplicationContext {
             }
         case .passedUpkeep(let done, let ids):
             try finishEffects(done)
-            for record in timers.records
-            where record.due <= now.nanoseconds && ids.contains(ShownValue(record.timer).id) {
+            // From that version on, the next entry for timers names the holds.
+            guard clusterVersion < .heldNames else { return }
+            for record in timers.records(dueThrough: now) where ids.contains(ShownValue(record.timer).id) {
                 timers.set(record.timer, at: .trapped)
             }
         case .skippedUpkeep(let done):

@@ -4,25 +4,37 @@ internal import RaftCodable
 // Names what an application was doing when it trapped. A name shows no values but an actor's id, because it is logged.
 
 extension TrapSubject {
+    /// Its key and its family decide which timers an entry fires. So they come from the encoded form, which all releases share.
     init<Machine: Application>(timer: Machine.Timer, of _: Machine.Type) {
         let id = ShownValue(timer).id
-        let label = Self.label(of: timer, inActor: Machine.actorHooks?.timer(timer))
-        self.init(.timer, key: id, text: "timer \(id) (\(label))")
+        let own = Machine.actorHooks?.timer(timer)
+        let value: any Encodable = own?.value ?? timer
+        let isEnum = Mirror(reflecting: value).displayStyle == .enum
+        let name = isEnum ? EncodedCase.name(in: ShownValue(value).bytes[...]) : nil
+        let text = "timer \(id) (\(Self.label(of: value))\(Self.owner(own)))"
+        self.init(.timer, id, named: name, of: own, or: "\(CodedValue.digest(of: timer))", text: text)
     }
 
-    init<Machine: Application>(effect: Machine.Effect, _ id: EffectID, of _: Machine.Type) {
-        let label = Self.label(of: effect, inActor: Machine.actorHooks?.effect(effect))
-        self.init(.effect, key: "\(id)", family: label, text: "effect \(id) (\(label))")
+    /// Also stands for `limits(of:)` and `gaveUp` of that effect.
+    init<Machine: Application>(effect: Machine.Effect, _ id: EffectID, of _: Machine.Type, in function: String? = nil) {
+        let own = Machine.actorHooks?.effect(effect)
+        let value: any Encodable = own?.value ?? effect
+        let name = Self.caseName(of: value)
+        let item = id.description
+        let text = "effect \(item) (\(name ?? "\(type(of: value))")\(Self.owner(own)))"
+        self.init(.effect, item, named: name, of: own, or: item, text: function.map { "\($0) for \(text)" } ?? text)
     }
 
-    init<Machine: Application>(limitsOf effect: Machine.Effect, _ id: EffectID, of machine: Machine.Type) {
-        let own = TrapSubject(effect: effect, id, of: machine)
-        self.init(.effect, key: own.key, family: "limits of \(own.family)", text: "limits(of:) for \(own.text)")
-    }
-
-    init<Machine: Application>(givingUp effect: Machine.Effect, _ id: EffectID, of _: Machine.Type) {
-        let label = Self.label(of: effect, inActor: Machine.actorHooks?.effect(effect))
-        self.init(.command, key: "gaveUp/\(id)", text: "gaveUp for effect \(id) (\(label))")
+    /// - Parameters:
+    ///   - name: nil if the type has no cases. All its values then have one name.
+    ///   - key: takes the place of the actor in an application that has none.
+    private init(
+        _ activity: Activity, _ item: String, named name: String?, of own: ActorValue?,
+        or key: @autoclosure () -> String, text: String
+    ) {
+        let name = name ?? (activity == .timer ? "timer" : "effect")
+        let family = own.map { "\($0.kind)/\(name)" } ?? name
+        self.init(activity, key: own.map { "\(family)/\($0.id)" } ?? key(), family: family, item: item, text: text)
     }
 
     /// Names an encoded query without running the program's code.
@@ -39,26 +51,15 @@ extension TrapSubject {
         self.init(.query, key: "\(name)/\(id)", family: name, text: "query \(name) of \(id.debugDescription)")
     }
 
-    private static func label(of value: Any, inActor own: ActorValue?) -> String {
-        guard let own else { return label(of: value) }
-        return "\(label(of: own.value)) of \(own.kind) \(own.id.debugDescription)"
+    private static func owner(_ own: ActorValue?) -> String {
+        own.map { " of \($0.kind) \($0.id.debugDescription)" } ?? ""
     }
 
-    /// The case of an enum, or else the type.
-    private static func label(of value: Any) -> String {
+    private static func label(of value: Any) -> String { caseName(of: value) ?? "\(type(of: value))" }
+
+    private static func caseName(of value: Any) -> String? {
         let mirror = Mirror(reflecting: value)
-        guard mirror.displayStyle == .enum else { return "\(type(of: value))" }
-        return mirror.children.first?.label ?? "\(value)"
-    }
-}
-
-extension ReplicaTraps {
-    /// Why an effect must not run. An actor's effects of one case are held together, because it may ask for more of them.
-    func refusal<Machine: Application>(
-        ofEffect subject: @autoclosure () -> TrapSubject, in _: Machine.Type
-    ) -> RaftError? {
-        guard isHolding else { return nil }
-        return Machine.actorHooks != nil ? refusal(of: subject(), familyLimit: 1) : refusal(of: subject())
+        return mirror.displayStyle == .enum ? mirror.children.first?.label ?? "\(value)" : nil
     }
 }
 
@@ -77,6 +78,10 @@ extension HostedCommand {
             return TrapSubject(.timer, key: "", text: "an entry for timers and effects")
         }
         let caller = try? Envelope.caller(from: &rest)
-        return TrapSubject(rest.rest, of: Command.self).from(caller)
+        var subject = TrapSubject(rest.rest, of: Command.self)
+        if Command.self is any Decodable.Type, subject.family.isEmpty, let name = EncodedCase.key(in: rest.rest) {
+            subject = TrapSubject(.command, key: subject.key, family: name, text: "\(subject.text) (\(name))")
+        }
+        return subject.from(caller)
     }
 }

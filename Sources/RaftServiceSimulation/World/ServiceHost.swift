@@ -92,7 +92,9 @@ final class ServiceHost: @unchecked Sendable {
         forHosts.register(HostMethods.inGroup, clients.serveHost)
         if world.hostsRelayCalls { forHosts.register(HostMethods.relay, clients.serveRelayed) }
         for method in backups.methods { forHosts.register(method, backups.serve) }
-        host.start(HostHooks(owner: nodes)) {}
+        let holds = traps.map { SimulatedHolds($0, of: host, calls) }
+        if let holds { forHosts.register(SimulatedHolds.method, holds.serve) }
+        host.start(HostHooks(owner: nodes)) { holds?.run() }
         return Process(
             lifetime: lifetime, host: host, nodes: nodes, backups: backups, forClients: clients.table,
             forHosts: forHosts)

@@ -1,0 +1,35 @@
+internal import Raft
+
+/// The timers that an entry must not fire. Members learn of holds at different moments, so the leader puts its own into the log.
+struct TimerHolds: Codable, Equatable, Sendable {
+    /// Each is a `TrapSubject.key`.
+    var keys: Set<String> = []
+    /// Each is a `TrapSubject.family`.
+    var names: Set<String> = []
+
+    var isEmpty: Bool { keys.isEmpty && names.isEmpty }
+
+    func contains<Machine: Application>(_ timer: Machine.Timer, of _: Machine.Type) -> Bool {
+        guard !isEmpty else { return false }
+        let subject = TrapSubject(timer: timer, of: Machine.self)
+        return keys.contains(subject.key) || names.contains(subject.family)
+    }
+}
+
+extension TimerHolds {
+    init(_ traps: ReplicaTraps) {
+        self.init()
+        for subject in traps.holds.map(\.subject) where subject.activity == .timer {
+            if subject.isName { names.insert(subject.family) } else { keys.insert(subject.key) }
+        }
+    }
+}
+
+extension ApplicationContext {
+    /// Makes the timers due whose hold has ended.
+    mutating func resumeTimers(except holds: TimerHolds) {
+        for record in timers.heldRecords where record.due == LeaderTime.trapped.nanoseconds {
+            if !holds.contains(record.timer, of: Machine.self) { timers.set(record.timer, at: now) }
+        }
+    }
+}
