@@ -44,6 +44,19 @@ struct ReplaceHostTests {
             return GroupTable(answers).refusal(ofStopping: [3])
         }
         #expect(try obstacle { _, _ in } == nil)
+        let holding = try obstacle { replica, _ in
+            replica.problem = "held"
+            replica.onlyHolds = true
+        }
+        #expect(holding == nil)
+        // A host that still serves must not get the build with which another one has trapped.
+        for trapped: Set<NodeID> in [[2], [2, 3]] {
+            let waiting = try obstacle { replica, id in
+                replica.isTrapped = trapped.contains(id)
+                replica.problem = replica.isTrapped ? "it waits" : nil
+            }
+            #expect((waiting == nil) == trapped.contains(3))
+        }
         #expect(try obstacle { $0.isLacking = $1 == 2 }?.contains("1 would be left") == true)
         #expect(try obstacle { replica, _ in replica.durableZones = 2 }?.contains("copies in 2 zones") == true)
     }

@@ -22,7 +22,9 @@ struct DutyRulesTests {
         rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: slotCount, timeout: .seconds(10))
     }
 
-    @Test("A timer that has trapped is not due again until an operator resumes it, even if the application sets it")
+    @Test(
+        "Below version 5, a timer that has trapped is not due again until an operator resumes it, even if the application sets it"
+    )
     mutating func trappedTimer() throws {
         context.setTimer("bad", at: context.now)
         try context.apply(.passedUpkeep(done: [], timers: [ShownValue("bad").id]))

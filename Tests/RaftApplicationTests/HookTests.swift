@@ -37,7 +37,8 @@ struct HookTests {
 
         let effect = Group.Effect(kind: "order", id: "a", value: Order.Effect.charge(cents: 5))
         let subject = TrapSubject(effect: effect, EffectID(index: 1, number: 0), of: Group.self)
-        #expect(subject.family == #"charge of order "a""#)
+        #expect(subject.family == "order/charge" && subject.key == "order/charge/a")
+        #expect(TrapSubject(timer: timer, of: Group.self).key == "order/expire/a")
     }
 
     @Test("A group of actors has a state for digests, although neither it nor its wrapper is Codable")

@@ -22,8 +22,7 @@ struct LoneReplica<Machine: Application> {
 
     mutating func upkeep() throws { _ = try apply(content: .upkeep(time, done: [])) }
 
-    private mutating func apply(content: HostedCommand<Machine.Command>.Content) throws -> HostedOutput<Machine.Output>
-    {
+    mutating func apply(content: HostedCommand<Machine.Command>.Content) throws -> HostedOutput<Machine.Output> {
         last = LogID(term: 1, index: last.index.next)
         return try machine.apply(HostedCommand(content, requiredVersion: 0), at: last)
     }

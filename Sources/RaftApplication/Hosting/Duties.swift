@@ -63,7 +63,7 @@ final class Duties<Machine: Application>: Sendable {
         loop = node.loop
         isOnHost = settings.environment.share != nil
         version = settings.applicationVersion
-        maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 24, 1), 1000)
+        maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 64, 1), 1000)
         receiver = Machine.actorHooks.map {
             MessageReceiver(node, $0, maximumCommandBytes: settings.maximumCommandBytes)
         }

@@ -28,8 +28,7 @@ package struct ProgramEntry {
             content = Self.content(of: command.bytes)
             (self.time, self.caller) = (time, caller)
         case .upkeep(let time, let done):
-            let ids = done.filter { EffectNote($0) == nil }.map(\.description).joined(separator: " ")
-            content = .own("fire the due timers" + (done.isEmpty ? "" : "; effects done: \(ids)"))
+            content = .own("fire the due timers" + AgendaRepair.text(ofDone: done))
             self.time = time
         case .messages(let time, let entry):
             content = .own(entry.text)
@@ -46,6 +45,11 @@ package struct ProgramEntry {
 }
 
 extension AgendaRepair {
+    fileprivate static func text(ofDone done: [EffectID]) -> String {
+        let ids = done.filter { EffectNote($0) == nil }.map(\.description).joined(separator: " ")
+        return done.isEmpty ? "" : "; effects done: \(ids)"
+    }
+
     var text: String {
         switch self {
         case .dropTimer(let bytes): "drop timer \(ShownValue(bytes: bytes).text)"
@@ -53,7 +57,8 @@ extension AgendaRepair {
             bytes.map { "resume timer \(ShownValue(bytes: $0).text)" } ?? "resume all held timers"
         case .resetTime(let from, let to, let movesTimers):
             "set the time back by \((LeaderTime(nanoseconds: from) - LeaderTime(nanoseconds: to)).components.seconds) s, \(movesTimers ? "with" : "without") the timers"
-        case .giveUp(let id, _): "give up effect \(id)"
+        case .giveUp(let id, _), .passedGiveUp(let id): "give up effect \(id)"
+        case .guardedUpkeep(let done, _, _): "fire the due timers that are not held" + Self.text(ofDone: done)
         case .skippedUpkeep, .passedUpkeep: "hold the due timers"
         }
     }

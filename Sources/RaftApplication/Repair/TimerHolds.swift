@@ -18,10 +18,9 @@ struct TimerHolds: Codable, Equatable, Sendable {
 
 extension TimerHolds {
     init(_ traps: ReplicaTraps) {
-        self.init()
-        for subject in traps.holds.map(\.subject) where subject.activity == .timer {
-            if subject.isName { names.insert(subject.family) } else { keys.insert(subject.key) }
-        }
+        let subjects = traps.holds.map(\.subject).filter { $0.activity == .timer }
+        let names = Set(subjects.filter(\.isName).map(\.family))
+        self.init(keys: Set(subjects.filter { !names.contains($0.family) }.map(\.key)), names: names)
     }
 }
 

@@ -25,11 +25,12 @@ struct PassOverRulesTests {
             add(.sessionCommand, bytes)
         }
 
-        mutating func testify(_ ids: UInt64..., incarnation: UInt64 = 7, entry: LogID = entry) {
+        mutating func testify(_ ids: UInt64..., incarnation: UInt64 = 7, entry: LogID = entry, held: [LogIndex] = []) {
             for id in ids {
                 let testimony = TrapNote.Testimony(
                     number: id * 100 + incarnation, entry: entry, member: NodeID(id),
-                    incarnation: Incarnation(rawValue: incarnation), timer: "")
+                    incarnation: Incarnation(rawValue: incarnation), timer: "",
+                    heldEntries: held.map { LogID(term: 1, index: $0) })
                 add(.blank, TrapNote.testimony(testimony).encoded)
             }
         }
@@ -69,6 +70,15 @@ struct PassOverRulesTests {
             if step < 2 { log.testify(UInt64(step + 1)) }
         }
         #expect(log.rules.isDecided == (position == 2))
+    }
+
+    @Test("The held entries that any member names are passed over too, with their retries")
+    func heldEntries() throws {
+        var log = try Log(members([1, 2]), sequence: 5)
+        for sequence: UInt64 in [6, 7, 6] { log.command(sequence) }
+        log.testify(1, held: [9, 11])
+        log.testify(2)
+        #expect(log.rules.passed.map(\.index).sorted() == [10, 11, 13])
     }
 
     @Test("Retries before the decision are passed over with the entry, and nothing else")

@@ -9,11 +9,11 @@ struct TrapLedgerTests {
     private let mailbox = MessageQueue<Message>(loop: ManualLoop())
 
     private func start(
-        build: String = "a", applied: AppliedMarks? = nil, logEnd: LogIndex = 0, endedIn entry: LogID? = nil
+        build: String = "a", applied: AppliedMarks? = nil, logEnd: LogIndex = 0
     ) throws -> ReplicaTraps {
         let ledger = TrapLedger(
             try Trap.decode(saved.withLock { $0 }), build: build, applied: applied,
-            unfinished: entry.map { ["shop/actors-1": $0] } ?? [:], seed: 1
+            seed: 1
         ) { [saved] traps in
             saved.withLock { $0 = Trap.encode(traps) }
             return true
@@ -35,7 +35,7 @@ struct TrapLedgerTests {
         TrapSubject(.query, key: id, family: "history", text: "query history of \(id)")
     }
 
-    @Test("A trap answers its caller, and is held after a restart, until an operator or another build ends that")
+    @Test("A trap answers its caller, and is held after a restart, also by another build, until an operator ends that")
     func held() throws {
         let told = Locked<RaftError?>(nil)
         let refuse: @Sendable (RaftError) -> Void = { error in told.withLock { $0 = error } }
@@ -43,7 +43,7 @@ struct TrapLedgerTests {
             #expect(TrapScope.noteTrap())
         }
         #expect(told.withLock { $0 }?.message.contains("query history of ann") == true)
-        #expect(try start(build: "b").refusal(of: Self.query("ann")) == nil)
+        #expect(try start(build: "b").refusal(of: Self.query("ann")) != nil)
         let again = try start()
         #expect(again.refusal(of: Self.query("ann")) != nil && again.refusal(of: Self.query("bob")) == nil)
         let released = again.ledger.release(again.ledger.held.first?.id)
@@ -63,28 +63,6 @@ struct TrapLedgerTests {
         }
         signal.finish()
         #expect(await !task.value && !TrapScope.noteTrap())
-    }
-
-    @Test("A query that has trapped for three actors is refused for all")
-    func family() throws {
-        let traps = try start()
-        for id in ["a", "b", "c"] {
-            #expect(traps.refusal(of: Self.query("z")) == nil)
-            traps.record(Self.query(id), at: nil)
-        }
-        #expect(traps.refusal(of: Self.query("z")) != nil)
-    }
-
-    @Test("What runs beside a trap is held only the second time, also after a restart")
-    func suspicion() throws {
-        let effect = TrapSubject(.effect, key: "7.0", family: "mail", text: "effect 7.0")
-        let (next, limits) = (
-            TrapSubject(.effect, key: "8.0", family: "mail", text: ""), TrapSubject(.effect, key: "7.0", text: "")
-        )
-        #expect(try start().suspect(effect) == nil && start().refusal(of: effect) == nil)
-        #expect(try start().suspect(effect) != nil && start().refusal(of: effect) != nil)
-        #expect(try start().refusal(of: next) == nil && start().refusal(of: next, familyLimit: 1) != nil)
-        #expect(try start().refusal(of: limits) == nil)
     }
 
     @Test("Members that trap in a watched query end in turn, and for any other query at once")
@@ -190,14 +168,6 @@ struct TrapLedgerTests {
             }
         }
         #expect(takeNotes() == [])
-    }
-
-    @Test("A member waits before an entry in which two of its processes have ended, and promises nothing")
-    func unfinished() throws {
-        let (first, second) = (LogID(term: 1, index: 4), LogID(term: 1, index: 5))
-        #expect(try start(endedIn: first).atEntries == [] && start(endedIn: second).atEntries == [])
-        #expect(try start(build: "b", endedIn: second).atEntries == [])
-        #expect(try start(endedIn: second).atEntries.map(\.place?.standing) == [.unfinished])
     }
 
     @Test("A query that exhausts the memory is held")

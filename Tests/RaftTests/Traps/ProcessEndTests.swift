@@ -1,0 +1,90 @@
+import Testing
+
+@testable import Raft
+
+@Suite("What a start makes of the end of the last process")
+struct ProcessEndTests {
+    private let machine: TrappingMachine
+    private let query: @Sendable () -> TrapSubject = { .redeem("ann", as: .query) }
+    private let small = TrapSubject.redeem("small", as: .effect)
+    private let large = TrapSubject.redeem("large", as: .effect)
+
+    init() throws { machine = try TrappingMachine() }
+
+    private var standings: [Trap.Standing?] { machine.traps.atEntries.map(\.place?.standing) }
+
+    @discardableResult
+    private func beginEntry(_ index: LogIndex) -> FailedCommand {
+        let command = FailedCommand(marks: machine.marks.applying, cluster: machine.traps.cluster)
+        _ = command.beginRun()
+        command.mark(LogID(term: 1, index: index))
+        return command
+    }
+
+    @Test("The handler's mark alone names an entry, but a promise needs the disk", arguments: [false, true])
+    func markedEntry(isDiskFull: Bool) throws {
+        #expect(beginEntry(4).markTrap())
+        machine.isDiskFull = isDiskFull
+        try machine.restart()
+        #expect(standings == (isDiskFull ? [] : [.neverApplied]))
+    }
+
+    @Test("Other code is named after its second trap, if no thread could report the first")
+    func unnamed() throws {
+        for isHeld in [false, true] {
+            try machine.traps.run(query) {
+                TrapScope.ofCaller?.markTrap()
+                try machine.restart()
+            }
+            #expect(machine.holds(query()) == isHeld)
+        }
+        #expect(!machine.traps.ledger.writesNames)
+    }
+
+    @Test("A member waits before an entry in which two of its processes have ended, and promises nothing")
+    func killedInEntry() throws {
+        for index: LogIndex in [4, 5, 5] {
+            #expect(standings == [])
+            beginEntry(index)
+            try machine.restart()
+        }
+        #expect(standings == [.unfinished])
+    }
+
+    @Test("A recorded trap clears all other suspects")
+    func cleared() throws {
+        for _ in 1...3 {
+            beginEntry(4)
+            _ = try machine.traps.begin(effect: small)
+            machine.traps.run(query) { _ = TrapScope.noteTrap() }
+            try machine.restart()
+        }
+        #expect(standings == [] && !machine.holds(small))
+    }
+
+    @Test("An effect is held after two kills, unless it has returned between them", arguments: [false, true])
+    func killedInEffect(returns: Bool) throws {
+        for _ in 1...2 {
+            if returns { machine.traps.end(try machine.traps.begin(effect: large)) }
+            _ = try machine.traps.begin(effect: large)
+            try machine.restart()
+        }
+        #expect(machine.holds(large) == !returns)
+    }
+
+    @Test("Several suspects run one at a time, so that only the culprit is held")
+    func severalSuspects() throws {
+        for _ in 1...2 {
+            for effect in [small, large] { _ = try machine.traps.begin(effect: effect) }
+            try machine.restart()
+        }
+        let revision = machine.traps.holdsRevision
+        let first = try machine.traps.begin(effect: small)
+        #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
+        machine.traps.end(first)
+        #expect(machine.traps.holdsRevision > revision)
+        _ = try machine.traps.begin(effect: large)
+        try machine.restart()
+        #expect(machine.holds(large) && !machine.holds(small))
+    }
+}
