@@ -6646,7 +6646,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__application_status__descriptor
   (ProtobufCMessageInit) raft__admin__v1__application_status__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__list_agenda_request__field_descriptors[2] =
+static const ProtobufCFieldDescriptor raft__admin__v1__list_agenda_request__field_descriptors[3] =
 {
   {
     "effects",
@@ -6672,15 +6672,28 @@ static const ProtobufCFieldDescriptor raft__admin__v1__list_agenda_request__fiel
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "waiting_work",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ListAgendaRequest, waiting_work),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__list_agenda_request__field_indices_by_name[] = {
   0,   /* field[0] = effects */
   1,   /* field[1] = limit */
+  2,   /* field[2] = waiting_work */
 };
 static const ProtobufCIntRange raft__admin__v1__list_agenda_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__descriptor =
 {
@@ -6690,14 +6703,14 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_agenda_request__descripto
   "Raft__Admin__V1__ListAgendaRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ListAgendaRequest),
-  2,
+  3,
   raft__admin__v1__list_agenda_request__field_descriptors,
   raft__admin__v1__list_agenda_request__field_indices_by_name,
   1,  raft__admin__v1__list_agenda_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__list_agenda_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__agenda_item__field_descriptors[5] =
+static const ProtobufCFieldDescriptor raft__admin__v1__agenda_item__field_descriptors[6] =
 {
   {
     "id",
@@ -6759,18 +6772,31 @@ static const ProtobufCFieldDescriptor raft__admin__v1__agenda_item__field_descri
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "kind",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AgendaItem, kind),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__agenda_item__field_indices_by_name[] = {
   2,   /* field[2] = due */
   3,   /* field[3] = failure_count */
   0,   /* field[0] = id */
+  5,   /* field[5] = kind */
   4,   /* field[4] = problem */
   1,   /* field[1] = value */
 };
 static const ProtobufCIntRange raft__admin__v1__agenda_item__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor =
 {
@@ -6780,7 +6806,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__agenda_item__descriptor =
   "Raft__Admin__V1__AgendaItem",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__AgendaItem),
-  5,
+  6,
   raft__admin__v1__agenda_item__field_descriptors,
   raft__admin__v1__agenda_item__field_indices_by_name,
   1,  raft__admin__v1__agenda_item__number_ranges,

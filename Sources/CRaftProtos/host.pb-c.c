@@ -2159,7 +2159,7 @@ const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor =
   (ProtobufCMessageInit) raft__host__v1__shipment__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[2] =
 {
   {
     "entries",
@@ -2173,14 +2173,27 @@ static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "histories",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Host__V1__Parcel, n_histories),
+    offsetof(Raft__Host__V1__Parcel, histories),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__parcel__field_indices_by_name[] = {
   0,   /* field[0] = entries */
+  1,   /* field[1] = histories */
 };
 static const ProtobufCIntRange raft__host__v1__parcel__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor =
 {
@@ -2190,7 +2203,7 @@ const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor =
   "Raft__Host__V1__Parcel",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Parcel),
-  1,
+  2,
   raft__host__v1__parcel__field_descriptors,
   raft__host__v1__parcel__field_indices_by_name,
   1,  raft__host__v1__parcel__number_ranges,

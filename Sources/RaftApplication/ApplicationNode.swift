@@ -77,6 +77,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     public func propose(
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
     ) async throws(RaftError) -> Machine.Output {
+        if let refusal = backlogRefusal(of: command) { throw refusal }
         var options = options
         if !options.isForwardingChosen, options.term == nil { options.forwarding = .toLeader() }
         return try await raft.propose(entry(command, for: nil), options: options).output(for: nil)
@@ -86,10 +87,14 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         _ command: Machine.Command, for caller: String?, options: ProposalOptions,
         completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
+        if let refusal = backlogRefusal(of: command) { return completion(.failure(refusal)) }
         raft.propose(entry(command, for: caller), options: options) { result in
             completion(Result { () throws(RaftError) in try result.get().output(for: caller) })
         }
     }
+
+    /// Why the messages that are parked in this leader's group leave no room for a command; nil if they do.
+    package func backlogRefusal(of command: Machine.Command) -> RaftError? { duties.receiver?.refusal(of: command) }
 
     /// Proposes a client's commands. The replies are the program's own outputs.
     package func propose(

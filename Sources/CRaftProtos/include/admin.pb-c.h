@@ -1271,10 +1271,14 @@ struct  Raft__Admin__V1__ListAgendaRequest
   ProtobufCMessage base;
   protobuf_c_boolean effects;
   uint64_t limit;
+  /*
+   * Asks for the messages, timers and effects that are held or undelivered instead.
+   */
+  protobuf_c_boolean waiting_work;
 };
 #define RAFT__ADMIN__V1__LIST_AGENDA_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__list_agenda_request__descriptor) \
-    , 0, 0 }
+    , 0, 0, 0 }
 
 
 struct  Raft__Admin__V1__AgendaItem
@@ -1294,10 +1298,14 @@ struct  Raft__Admin__V1__AgendaItem
    */
   uint64_t failure_count;
   char *problem;
+  /*
+   * Only for waiting work: message, timer or effect.
+   */
+  char *kind;
 };
 #define RAFT__ADMIN__V1__AGENDA_ITEM__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__agenda_item__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__ListAgendaResponse
@@ -1321,10 +1329,11 @@ struct  Raft__Admin__V1__RepairAgendaRequest
   /*
    * 1 drops an effect, 2 drops a timer, 3 resumes a held timer, 4 resumes all. 5 sets the time back to the clocks and
    * moves the timers with it; 6 leaves them. 7 retries the held replies and undelivered messages of actors, and 8 drops them.
+   * 9 retries waiting messages, and 10 drops them.
    */
   uint32_t action;
   /*
-   * For 1 to 3.
+   * For 1 to 3, 9 and 10. The last two also take `messages`, `replies` and `undelivered`.
    */
   char *id;
 };

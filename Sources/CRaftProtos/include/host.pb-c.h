@@ -490,10 +490,15 @@ struct  Raft__Host__V1__Parcel
    */
   size_t n_entries;
   ProtobufCBinaryData *entries;
+  /*
+   * For each entry, the history of its message, which release 0.5.0 cannot read. Absent if none has one.
+   */
+  size_t n_histories;
+  ProtobufCBinaryData *histories;
 };
 #define RAFT__HOST__V1__PARCEL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__parcel__descriptor) \
-    , 0,NULL }
+    , 0,NULL, 0,NULL }
 
 
 struct  Raft__Host__V1__KnownGroups

@@ -1,4 +1,3 @@
-internal import DequeModule
 public import Raft
 
 /// The id, time, timers, effects and messages of a ``ReplicatedActor``, while it applies a message or fires a timer.
@@ -29,7 +28,9 @@ public struct ActorContext<Target: ReplicatedActor> {
     private(set) var effects: [Target.Effect] = []
     /// Each with the reason why it cannot be sent, if there is one.
     private(set) var messages: [(message: AddressedMessage, fault: String?)] = []
-    var earlierMessages: (outboxes: [Outbox], groupCount: Int)?
+    var earlierMessages: RouteBacklogs?
+    /// Set by the default of ``ReplicatedActor/undelivered(_:in:)``.
+    var ignoresUndelivered = false
     private(set) var isRemoved = false
     private(set) var isRefused = false
     /// Whether there are timers, effects or messages. Asking the arrays would look up their types.
@@ -82,11 +83,10 @@ public struct ActorContext<Target: ReplicatedActor> {
     }
 
     /// The number of messages that this actor's group has sent to the group of another actor, and that are not known to have
-    /// arrived. Those of the current message are not counted. Refuse new work while there are too many.
+    /// arrived. Those of the current message are not counted, and those of other actors only once the log has them.
+    /// Refuse new work while there are too many.
     public func backlog(to type: any ReplicatedActor.Type, _ id: String) -> Int {
-        guard let (outboxes, groupCount) = earlierMessages else { return 0 }
-        let route = MessageRoute(from: address, to: ActorAddress(kind: type.kind, id: id), groupCount: groupCount)
-        return outboxes[route]?.messages.count ?? 0
+        earlierMessages?.count(from: address, to: ActorAddress(kind: type.kind, id: id)) ?? 0
     }
 
     private var address: ActorAddress { ActorAddress(kind: Target.kind, id: id) }

@@ -18,12 +18,20 @@ extension ActorGroup {
     }
 
     mutating func receive(
-        _ message: AddressedMessage, on route: MessageRoute, in context: inout ApplicationContext<Self>
+        _ message: AddressedMessage, answeringOn route: MessageRoute, in context: inout ApplicationContext<Self>
     ) throws {
         let kind = try catalog.kind(named: message.receiver.kind)
         let id = ActorID(message.receiver.id)
+        let stamp = context.stamp
+        let cause = message.history.causedAt
+        if cause != .zero, let birth = tables[kind.position].birth(of: id), birth > cause.rawValue {
+            let reason = "\(message.receiver) was removed, and another actor has its id"
+            return context.messageStore.park(message, as: .undelivered, because: reason, in: stamp)
+        }
         guard message.purpose != .returned else {
-            return try tables[kind.position].undelivered(UndeliveredMessage(message), to: id, in: &context)
+            let isHandled = try tables[kind.position].undelivered(UndeliveredMessage(message), to: id, in: &context)
+            if !isHandled, stamp.logsMessages { context.messageStore.park(message, as: .undelivered, in: stamp) }
+            return
         }
         let handler = try kind.handler(named: message.name)
         context.sender = message.sender
@@ -33,9 +41,9 @@ extension ActorGroup {
         guard message.wantsReply else { return }
         let answer = AddressedMessage(
             purpose: .reply, sender: message.receiver, receiver: message.sender,
-            name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...])
-        let stamp = context.stamp
-        context.messageStore.enqueue(answer, on: route.reversed, in: stamp)
+            name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...],
+            history: MessageHistory(causedAt: message.history.sentAt))
+        context.messageStore.enqueue(answer, on: route, in: stamp)
     }
 }
 

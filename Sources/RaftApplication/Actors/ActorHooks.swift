@@ -12,11 +12,14 @@ public struct ActorHooks<Machine: Application>: Sendable {
     /// That of the actors alone.
     let size: @Sendable (Machine) -> StateSize
     let demand: @Sendable (Machine, Machine.Command, _ caller: String?, ApplicationContext<Machine>) -> MessageDemand
+    let groupCount: Int
+    /// The actor that a client's message is for.
+    let receiver: @Sendable (Machine.Command) -> ActorAddress
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
     let requiredVersion: @Sendable (AddressedMessage) throws -> UInt32
-    /// Applies a message that has come on a route.
+    /// Applies a message from another actor. The route is for its reply.
     let receive:
         @Sendable (inout Machine, AddressedMessage, MessageRoute, inout ApplicationContext<Machine>) throws -> Void
     /// Copies what the answer to an inspection needs, and returns how to encode it.
@@ -43,9 +46,11 @@ extension ActorGroup {
             recentChanges: { $0.recentChanges },
             size: { group in group.tables.reduce(into: StateSize()) { $1.addSize(to: &$0) } },
             demand: { $0.demand(of: $1, caller: $2, in: $3) },
+            groupCount: Service.groupCount,
+            receiver: { ActorAddress(kind: $0.kind.name, id: $0.id) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
-            receive: { try $0.receive($1, on: $2, in: &$3) },
+            receive: { try $0.receive($1, answeringOn: $2, in: &$3) },
             inspect: { try prepare($0, from: $1, on: $2) })
     }
 }

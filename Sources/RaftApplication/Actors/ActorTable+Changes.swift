@@ -33,13 +33,18 @@ extension ActorTable {
         try giveUp(target)
     }
 
+    /// Returns false if the actor does not exist, or does not implement the method.
     mutating func undelivered<Service>(
         _ message: UndeliveredMessage, to id: ActorID, in context: inout Context<Service>
-    ) throws {
-        func tell<Target: ReplicatedActor>(_ type: Target.Type) throws {
-            try change(type, id, by: "undelivered", in: &context) { $0.undelivered(message, in: &$1) }
+    ) throws -> Bool {
+        func tell<Target: ReplicatedActor>(_ type: Target.Type) throws -> Bool {
+            try change(type, id, by: "undelivered", in: &context) { actor, context in
+                actor.undelivered(message, in: &context)
+                return !context.ignoresUndelivered
+            }
         }
-        if birth(of: id) != nil { try tell(target) }
+        guard birth(of: id) != nil else { return false }
+        return try tell(target)
     }
 
     // The rare steps are functions that are not inlined, because this would else look up their types for every message.
@@ -56,7 +61,7 @@ extension ActorTable {
         if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
         (context.sender, context.isNew) = (outer.sender, cell.birth == outer.entry.index.rawValue)
         if outer.messageStore.waitingCount > 0 {
-            context.earlierMessages = (outer.messageStore.outboxes, Service.groupCount)
+            context.earlierMessages = RouteBacklogs(outer.messageStore, groupCount: Service.groupCount)
         }
         let reply = body(&cell.state, &context)
         // With a second reference, the next change would copy all timers or messages.

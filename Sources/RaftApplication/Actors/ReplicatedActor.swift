@@ -47,8 +47,8 @@ public protocol ReplicatedActor: Codable, Sendable {
     /// it asked. No further attempt begins. An earlier one may have done its work all the same, as after a timeout.
     mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>)
 
-    /// Called once for each of its messages that cannot be delivered, unless the actor does not exist any more. By default it
-    /// does nothing.
+    /// Called once for each of its messages that cannot be delivered, unless the actor was removed since. Then, and if you do
+    /// not implement this method, the message waits for an operator in `raft held list`.
     mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>)
 }
 
@@ -61,7 +61,9 @@ extension ReplicatedActor {
 
     public mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>) {}
 
-    public mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>) {}
+    public mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>) {
+        context.ignoresUndelivered = true
+    }
 }
 
 extension ReplicatedActor where Timer == Never {

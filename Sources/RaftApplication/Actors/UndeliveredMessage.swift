@@ -12,7 +12,7 @@ public struct UndeliveredMessage: Sendable {
 
     init(_ returned: AddressedMessage) {
         (receiver, name, body) = (returned.sender, returned.name, returned.body)
-        reason = String(decoding: returned.note, as: UTF8.self)
+        reason = returned.reasonOfReturn
     }
 
     /// The message itself. Nil if it has another type, was too large, or could not be encoded.

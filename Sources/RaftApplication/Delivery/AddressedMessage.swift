@@ -19,6 +19,10 @@ struct AddressedMessage: Sendable {
     /// For a message, the name of the ``ActorReply`` that it wants, if any. For a reply, its value. For a returned message,
     /// the reason.
     var note: ArraySlice<UInt8> = []
+    var history = MessageHistory()
+
+    /// Stands for its sender and its receiver. If two pairs have the same number, they only share their order.
+    var pair: UInt64 { StableHash.mix(sender.stableHash, receiver.stableHash) }
 
     var wantsReply: Bool { purpose == .message && !note.isEmpty }
 
@@ -26,10 +30,15 @@ struct AddressedMessage: Sendable {
         "\(purpose == .returned ? "undelivered" : "message") \(name) to \(receiver), from \(sender)"
     }
 
+    /// For a returned message: the ``text`` of the one that could not be delivered, and why not.
+    var textOfOriginal: String { "message \(name) to \(sender), from \(receiver)" }
+    var reasonOfReturn: String { String(decoding: note, as: UTF8.self) }
+
     /// Held together with a client's message of the same name to the same actor.
     var subject: TrapSubject {
         let held = purpose == .returned ? "undelivered \(name)" : name
-        return TrapSubject(.command, key: "\(receiver.kind)/\(held)/\(receiver.id)", text: text)
+        let family = "\(receiver.kind)/\(held)"
+        return TrapSubject(.command, key: "\(family)/\(receiver.id)", family: family, text: text)
     }
 
     /// A decoder sees only the bytes, so only messages with the same bytes are held together, until several have trapped.
@@ -52,10 +61,46 @@ struct AddressedMessage: Sendable {
             note: Array(reason.cut(toBytes: 300).utf8)[...])
     }
 
+    /// The same with a history.
+    ///
+    /// - Parameter index: the entry that has sent this message, unless its history names an earlier one.
+    func returned(because reason: String, sentAt index: LogIndex) -> AddressedMessage {
+        var original = self
+        original.noteSent(at: index)
+        if purpose == .message { original.body = [] }
+        var returned = returned(because: reason)
+        returned.history = MessageHistory(causedAt: original.history.sentAt, original: original.encoded[...])
+        return returned
+    }
+
+    /// For a returned message, the one that could not be delivered. Nil if its contents are gone.
+    var original: AddressedMessage? {
+        guard purpose == .returned else { return nil }
+        // A group below cluster version 5 returns no history.
+        var original =
+            (try? AddressedMessage(decoding: history.original))
+            ?? AddressedMessage(purpose: .message, sender: receiver, receiver: sender, name: name, body: [])
+        if original.purpose == .message { original.body = body }
+        return original.body.isEmpty ? nil : original
+    }
+
+    mutating func noteSent(at index: LogIndex) { if history.sentAt == .zero { history.sentAt = index } }
+
+    /// A returned message keeps its reason.
+    mutating func removeContents() {
+        body = []
+        history.original = []
+        if purpose != .returned { note = [] }
+    }
+
+    static func isReturned(_ encoded: [UInt8]) -> Bool {
+        encoded.first.map { $0 & ~MessageHistory.flag } == Purpose.returned.rawValue
+    }
+
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(64 + body.count + note.count)
-        bytes.append(purpose.rawValue)
+        bytes.append(history.isEmpty ? purpose.rawValue : purpose.rawValue | MessageHistory.flag)
         bytes.put(requiredVersion)
         bytes.put(sender)
         bytes.put(receiver)
@@ -63,6 +108,7 @@ struct AddressedMessage: Sendable {
         bytes.put(UInt32(truncatingIfNeeded: note.count))
         bytes += note
         bytes += body
+        if !history.isEmpty { history.encode(into: &bytes) }
         return bytes
     }
 }
@@ -82,7 +128,7 @@ extension AddressedMessage {
     init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(bytes, of: "message between actors")
         let number = try rest.take(UInt8.self)
-        guard let purpose = Purpose(rawValue: number) else {
+        guard let purpose = Purpose(rawValue: number & ~MessageHistory.flag) else {
             throw RaftError(.corrupt, "kind \(number) of messages between actors needs a later release")
         }
         self.purpose = purpose
@@ -92,7 +138,13 @@ extension AddressedMessage {
         name = try rest.takeShortText()
         note = try rest.take(count: Int(try rest.take(UInt32.self)))
         body = rest.rest
+        if number & MessageHistory.flag != 0 { history = try MessageHistory.take(from: &body) }
     }
+}
+
+extension ActorAddress {
+    /// The same in every process and release. Only an invalid id is longer than 255 bytes, and encoding cuts it.
+    var stableHash: UInt64 { StableHash.mix(StableHash.fnv(kind.utf8), StableHash.fnv(id.utf8.prefix(255))) }
 }
 
 extension [UInt8] {

@@ -4,8 +4,8 @@ internal import Synchronization
 
 /// Checks arriving messages at the leader, so that only entries which every member can apply enter the log.
 ///
-/// A message that cannot be applied enters the log with a refusal, and so goes back to its sender. One that cannot be
-/// applied yet ends the batch, and the sender repeats it.
+/// A message that cannot be applied enters the log with a refusal, and so goes back to its sender, or is parked if it is
+/// held. One that cannot be applied yet ends the batch, and the sender repeats it.
 struct BatchAdmission<Machine: Application>: Sendable {
     private enum Decision {
         /// - Parameter endsBatch: whether its check has used up the time for the batch.
@@ -29,12 +29,15 @@ struct BatchAdmission<Machine: Application>: Sendable {
     private struct Conditions {
         /// The group's version of the service.
         let version: UInt32
+        let logsMessages: Bool
+        let parking: ParkingUsage.Excess?
         let traps: ReplicaTraps?
         let loop: any Loop
         let deadline: Instant
         let slowMessages: [MessageRoute: SlowMessage]
     }
 
+    let pressure = MessagePressure()
     private let actors: ActorHooks<Machine>
     private let maximumCommandBytes: Int
     /// The last message of each route that took long to check. A slow check makes this member hand its leadership over.
@@ -56,10 +59,15 @@ struct BatchAdmission<Machine: Application>: Sendable {
             }
             return .success(status.applicationVersion)
         }
+        let level = pressure.level
         let conditions = Conditions(
-            version: try version.get(), traps: node.traps, loop: node.loop,
+            version: try version.get(), logsMessages: node.withStatus { $0.clusterVersion >= .loggedMessages },
+            parking: level?.parking, traps: node.traps, loop: node.loop,
             deadline: node.loop.now + HangWatch.interval,
             slowMessages: slowMessages.withLock { $0 })
+        guard level?.isLogBehind != true else {
+            throw RaftError(.overloaded, "its actors send messages faster than its log takes them")
+        }
         let current = CurrentEntry()
         let subject: @Sendable () -> TrapSubject = { Self.subject(of: entries[current.position]) }
         return try conditions.traps.run(subject) {
@@ -86,13 +94,21 @@ struct BatchAdmission<Machine: Application>: Sendable {
             throw RaftError(.corrupt, "a batch holds an entry that is no message")
         }
         var message = try AddressedMessage(decoding: delivery.message)
+        if !conditions.logsMessages, !delivery.isParked, !message.history.isEmpty {
+            return try decide(on: SplitDelivery(entry).entry, conditions)
+        }
+        // Replies and returned messages are no new work, and are parked beyond the limit.
+        if delivery.refusal == nil, message.purpose == .message, !delivery.isParked {
+            delivery.refusal = conditions.parking?.refusal(ofWorkFor: message.receiver)
+        }
         if delivery.refusal == nil, let hold = message.hold(in: conditions.traps) {
             // Its decoder is slow at another member, and may still return.
             guard hold.refusal.code != .unavailable else { return .notYet(hold.refusal) }
+            guard !delivery.isParked else { return .notYet(hold.refusal) }
             delivery.refusal = hold.refusal.message
             delivery.isHeld = true
             // The sender would run the same decoder on what comes back.
-            if hold.isOfDecoding, message.purpose == .message {
+            if !conditions.logsMessages, hold.isOfDecoding, message.purpose == .message {
                 message.body = []
                 delivery.message = message.encoded[...]
             }

@@ -16,10 +16,12 @@ struct Delivery: Sendable {
     /// Why it goes back instead of being applied. Only the leader decides that, because releases may differ.
     var refusal: String?
     var endsRound = false
-    /// Whether it is refused because of a trap. A reply is then kept, because it cannot go back.
+    /// Whether it is refused because of a trap. It is then parked, and does not go back.
     var isHeld = false
     /// Whether it takes the route from another generation of its sender. That ends the round, so it happens only once.
     var takesOver = false
+    /// Whether it comes from the group's own ``ParkedMessages``, and not on a route. Position and round are then theirs.
+    var isParked = false
     /// An encoded ``AddressedMessage``.
     var message: ArraySlice<UInt8>
 
@@ -28,16 +30,21 @@ struct Delivery: Sendable {
     /// More than all that an entry has besides the message.
     private static let overhead = 400
 
+    /// Why an encoded message would not fit into an entry; nil if it fits.
+    static func sizeFault(byteCount: Int, limit: Int) -> String? {
+        guard byteCount + overhead > limit else { return nil }
+        return "it has \(byteCount) bytes, the limit is \(limit - overhead) (maximumCommandBytes)"
+    }
+
     /// Leaves out the contents of a message that would not fit into an entry.
     mutating func fit(into limit: Int) {
-        guard message.count + Self.overhead > limit, var short = try? AddressedMessage(decoding: message) else {
-            return
-        }
-        short.body = []
+        guard let reason = Self.sizeFault(byteCount: message.count, limit: limit),
+            var short = try? AddressedMessage(decoding: message)
+        else { return }
+        short.removeContents()
         if short.purpose != .returned {
-            short.note = []
             isHeld = false
-            refusal = "it has \(message.count) bytes, the limit is \(limit - Self.overhead) (maximumCommandBytes)"
+            refusal = reason
         }
         message = short.encoded[...]
     }
@@ -49,5 +56,14 @@ struct Delivery: Sendable {
         own.endsRound = true
         own.isHeld = true
         return own
+    }
+}
+
+extension Delivery {
+    init(of parked: ParkedMessage, round: UInt32) {
+        self.init(
+            route: MessageRoute(source: 0, destination: 0), origin: 0, round: round,
+            previous: MessagePosition(number: parked.id.number &- 1), entry: parked.id.entry, isOldest: false,
+            isParked: true, message: parked.bytes[...])
     }
 }

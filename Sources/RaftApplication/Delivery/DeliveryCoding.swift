@@ -1,6 +1,6 @@
 internal import Raft
 
-// The stored forms of routes, positions and acknowledgements: see docs/reference/formats.md.
+// The stored forms of routes, positions, acknowledgements and records: see docs/reference/formats.md.
 
 extension [UInt8] {
     mutating func put(_ route: MessageRoute) {
@@ -40,5 +40,33 @@ extension ByteReader {
 
     mutating func takeAcknowledgement() throws(RaftError) -> Acknowledgement {
         Acknowledgement(origin: try take(UInt64.self), last: try takePosition(), round: try take(UInt32.self))
+    }
+}
+
+extension [UInt8] {
+    mutating func put(_ key: UnloggedMessages.Key) {
+        put(key.index.rawValue)
+        put(key.pair)
+        put(key.number)
+    }
+
+    mutating func put(_ message: MessageRecord.Message) {
+        put(message.route)
+        put(entry: message.entry)
+        put(message.time.nanoseconds)
+        put(counted: message.bytes)
+    }
+}
+
+extension ByteReader {
+    mutating func takeUnloggedKey() throws(RaftError) -> UnloggedMessages.Key {
+        UnloggedMessages.Key(
+            index: LogIndex(try take(UInt64.self)), pair: try take(UInt64.self), number: try take(UInt32.self))
+    }
+
+    mutating func takeRecordedMessage() throws(RaftError) -> MessageRecord.Message {
+        MessageRecord.Message(
+            route: try takeRoute(), entry: try takeEntry(), time: LeaderTime(nanoseconds: try take(Int64.self)),
+            bytes: try takeCounted())
     }
 }

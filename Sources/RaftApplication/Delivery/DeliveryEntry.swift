@@ -10,10 +10,13 @@ enum DeliveryEntry: Sendable {
     case delivery(Delivery)
     /// In the log of the sender, which can then forget these messages.
     case confirmations([Confirmation])
-    /// Sends the ``MessageStore/held`` messages again.
+    /// Sends the ``KeptReplies`` again.
     case retry
     /// Gives them up.
     case drop
+    // These need cluster version 5.
+    case record(MessageRecord)
+    case order(ParkingOrder)
 
     /// The first byte of a delivery. Other entries begin with a tag.
     private struct Flags: OptionSet {
@@ -24,11 +27,14 @@ enum DeliveryEntry: Sendable {
         static let endsRound = Flags(rawValue: 4)
         static let takesOver = Flags(rawValue: 8)
         static let isHeld = Flags(rawValue: 16)
+        static let isParked = Flags(rawValue: 32)
     }
 
     private static let retryTag: UInt8 = 0x81
     private static let dropTag: UInt8 = 0x82
     private static let confirmationsTag: UInt8 = 0x80
+    private static let recordTag: UInt8 = 0x83
+    private static let orderTag: UInt8 = 0x84
 
     /// Splits confirmations into entries of at most `limit` bytes.
     static func confirming(_ all: [Confirmation], limit: Int) -> [DeliveryEntry] {
@@ -42,6 +48,12 @@ enum DeliveryEntry: Sendable {
         switch self {
         case .retry: bytes.append(Self.retryTag)
         case .drop: bytes.append(Self.dropTag)
+        case .record(let record):
+            bytes.append(Self.recordTag)
+            record.encode(into: &bytes)
+        case .order(let order):
+            bytes.append(Self.orderTag)
+            order.encode(into: &bytes)
         case .confirmations(let all):
             bytes.append(Self.confirmationsTag)
             for confirmation in all {
@@ -55,6 +67,7 @@ enum DeliveryEntry: Sendable {
             if own.endsRound { flags.insert(.endsRound) }
             if own.takesOver { flags.insert(.takesOver) }
             if own.isHeld { flags.insert(.isHeld) }
+            if own.isParked { flags.insert(.isParked) }
             bytes.append(flags.rawValue)
             bytes.put(own.route)
             bytes.put(Acknowledgement(origin: own.origin, last: own.previous, round: own.round))
@@ -70,13 +83,15 @@ enum DeliveryEntry: Sendable {
         switch first {
         case Self.retryTag: self = .retry
         case Self.dropTag: self = .drop
+        case Self.recordTag: self = .record(try MessageRecord(from: &rest))
+        case Self.orderTag: self = .order(try ParkingOrder(from: &rest))
         case Self.confirmationsTag:
             var all: [Confirmation] = []
             while !rest.rest.isEmpty {
                 all.append(Confirmation(route: try rest.takeRoute(), last: try rest.takePosition()))
             }
             self = .confirmations(all)
-        case 0..<32: self = .delivery(try Self.delivery(with: Flags(rawValue: first), from: &rest))
+        case 0..<64: self = .delivery(try Self.delivery(with: Flags(rawValue: first), from: &rest))
         default:
             throw RaftError(.corrupt, "kind \(first) of entries for messages between actors needs a later release")
         }
@@ -90,7 +105,8 @@ enum DeliveryEntry: Sendable {
         return Delivery(
             route: route, origin: before.origin, round: before.round, previous: before.last, entry: entry,
             isOldest: flags.contains(.isOldest), refusal: refusal, endsRound: flags.contains(.endsRound),
-            isHeld: flags.contains(.isHeld), takesOver: flags.contains(.takesOver), message: rest.rest)
+            isHeld: flags.contains(.isHeld), takesOver: flags.contains(.takesOver), isParked: flags.contains(.isParked),
+            message: rest.rest)
     }
 
     /// The whole command, without its time.
@@ -113,10 +129,15 @@ enum DeliveryEntry: Sendable {
     }
 
     var text: String {
-        if case .retry = self { return "try the held replies and undelivered messages again" }
-        if case .drop = self { return "drop the held replies and undelivered messages" }
-        guard case .delivery(let own) = self else { return "forget messages that other actors have received" }
-        let message = (try? AddressedMessage(decoding: own.message))?.text ?? "a damaged message"
-        return own.refusal.map { "return \(message): \($0)" } ?? message
+        switch self {
+        case .retry: return "try the held replies and undelivered messages again"
+        case .drop: return "drop the held replies and undelivered messages"
+        case .confirmations: return "forget messages that other actors have received"
+        case .record(let record): return "record messages that actors have sent: \(record.messages.count)"
+        case .order(let order): return order.text
+        case .delivery(let own):
+            let message = (try? AddressedMessage(decoding: own.message))?.text ?? "a damaged message"
+            return own.refusal.map { "\(own.isHeld ? "hold" : "return") \(message): \($0)" } ?? message
+        }
     }
 }

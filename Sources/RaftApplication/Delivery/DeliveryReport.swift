@@ -9,11 +9,13 @@ struct DeliveryReport {
     private var waitingCount = 0
     private var returnedCount = 0
     private var heldCount = 0
+    private var parked = MessageLoad()
+    private var refusesWork = false
     private var gapCount = 0
     private var inboxesWithGaps: [Inbox] = []
     private var warnedAt: Instant?
     /// The undelivered messages since the last warning.
-    private var unloggedCount = 0
+    private var unreportedCount = 0
 
     /// - Parameter returnedCount: the messages that earlier leaders have warned of.
     mutating func beginTerm(returnedCount: Int) {
@@ -26,16 +28,18 @@ struct DeliveryReport {
     /// Returns the warnings to log.
     mutating func update(from store: MessageStore, time: LeaderTime, now: Instant) -> [String] {
         var warnings: [String] = []
-        unloggedCount += max(store.returnedCount - returnedCount, 0)
+        unreportedCount += max(store.returnedCount - returnedCount, 0)
         returnedCount = store.returnedCount
-        waitingCount = store.waitingCount
+        waitingCount = store.waitingCount + store.parked.queuedCount
+        parked = store.parked.usage.total
+        refusesWork = !store.parked.usage.excess.isEmpty
         heldCount = store.held.count
         let mayWarn = warnedAt.map { now - $0 >= Self.warningInterval } ?? true
-        if unloggedCount > 0, mayWarn {
-            let others = unloggedCount > 1 ? " (and \(unloggedCount - 1) other messages)" : ""
+        if unreportedCount > 0, mayWarn {
+            let others = unreportedCount > 1 ? " (and \(unreportedCount - 1) other messages)" : ""
             warnings.append("cannot deliver \(MemberText.escaped(store.lastReturn))\(others)")
             warnedAt = now
-            unloggedCount = 0
+            unreportedCount = 0
         }
         if store.gapCount != gapCount {
             gapCount = store.gapCount
@@ -51,6 +55,14 @@ struct DeliveryReport {
         if let text = textOfGaps(at: time) {
             status.hasMessageGap = true
             status.deliveryProblems.append(text)
+        }
+        status.parkedMessageCount = parked.count + heldCount
+        status.parkedMessageBytes = parked.bytes
+        if parked.count > 0 {
+            let consequence = refusesWork ? ", so that new work is refused" : ""
+            status.deliveryProblems.append(
+                "messages between actors that are held or undelivered: \(parked.count)\(consequence); see `raft held list`"
+            )
         }
         guard heldCount > 0 else { return }
         status.deliveryProblems.append(

@@ -35,6 +35,16 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
         admission = BatchAdmission(actors, maximumCommandBytes: maximumCommandBytes)
     }
 
+    var pressure: MessagePressure { admission.pressure }
+
+    /// Why this leader has no room for a client's message; nil if it has.
+    func refusal(of command: Machine.Command) -> RaftError? {
+        guard let level = pressure.level, let actor = Machine.actorHooks?.receiver(command),
+            let reason = level.parking.refusal(ofWorkFor: actor)
+        else { return nil }
+        return RaftError(.invalidConfiguration, reason, isHeld: true)
+    }
+
     var transport: (any BatchTransport)? {
         get { currentTransport.withLock { $0 } }
         set { currentTransport.withLock { $0 = newValue } }

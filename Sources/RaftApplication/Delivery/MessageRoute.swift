@@ -5,6 +5,7 @@ struct MessageRoute: Hashable, Comparable, Sendable {
     let source, destination: UInt8
 
     var reversed: MessageRoute { MessageRoute(source: destination, destination: source) }
+    var withinSource: MessageRoute { MessageRoute(source: source, destination: source) }
 
     static func < (a: MessageRoute, b: MessageRoute) -> Bool { (a.source, a.destination) < (b.source, b.destination) }
 }

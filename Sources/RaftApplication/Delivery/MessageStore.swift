@@ -1,12 +1,20 @@
 internal import DequeModule
 internal import Raft
 
+extension ClusterVersion {
+    /// Messages between actors enter the sender's log, have a history, and are parked instead of returned or dropped.
+    static let loggedMessages = idempotencyKeys
+}
+
 /// The replicated part of the messages between actors: the messages that a group has sent and that are not known to have
-/// arrived, and how far each sender's messages are applied. See docs/internals/delivery.md.
+/// arrived, how far each sender's messages have arrived, and those that are parked. See docs/internals/delivery.md.
 struct MessageStore: Sendable {
-    struct HeldMessage {
-        let group: UInt8
-        let bytes: [UInt8]
+    /// The entry that is being applied.
+    struct Stamp {
+        let id: LogID
+        let time: LeaderTime
+        /// Whether the group has ``ClusterVersion/loggedMessages``.
+        var logsMessages = false
     }
 
     /// A route with so much takes no new messages. It still takes replies and returned messages, which have no way back.
@@ -17,11 +25,10 @@ struct MessageStore: Sendable {
     /// Both in the order of their routes.
     private(set) var outboxes: [Outbox] = []
     private(set) var inboxes: [Inbox] = []
-    private(set) var waitingCount = 0
-    /// Replies and returned messages that have arrived during a hold. They have no way back, so they wait for an
-    /// operator: a leader cannot tell whether the other members can apply them by now.
-    private(set) var held: [HeldMessage] = []
-    private var heldByteCount = 0
+    private var inOutboxes = MessageLoad()
+    private(set) var unlogged = UnloggedMessages()
+    var parked = ParkedMessages()
+    private(set) var held = KeptReplies()
     /// The version of the service at the first message. A group with an earlier one may have members that know no messages.
     private var firstVersion: UInt32?
 
@@ -30,14 +37,19 @@ struct MessageStore: Sendable {
     private(set) var lastReturn = ""
     private(set) var gapCount = 0
 
-    var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty }
+    var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty && hasReleasedForm }
+    /// The messages that the group has sent, and that are not known to have arrived.
+    var waitingCount: Int { inOutboxes.count + unlogged.size.count }
+    /// All messages that it stores.
+    var count: Int { waitingCount + parked.count + held.count }
+    var byteCount: Int { inOutboxes.bytes + unlogged.size.bytes + parked.usage.total.bytes + held.size.bytes }
     var progress: DeliveryProgress { DeliveryProgress(outboxes: outboxes.map(\.progress), inboxes: inboxes) }
 
     // MARK: Sending
 
     /// Sends an actor's message, or returns it at once.
     mutating func send(_ message: AddressedMessage, on route: MessageRoute, in entry: Stamp, version: UInt32) {
-        let home = MessageRoute(source: route.source, destination: route.source)
+        let home = route.withinSource
         // It must not take the room of those that can arrive.
         guard message.body.count <= Self.maximumBodyBytes else {
             var short = message
@@ -49,13 +61,10 @@ struct MessageStore: Sendable {
             let reason = "it needs version \(message.requiredVersion), and the sender's group has version \(version)"
             return sendBack(message, because: reason, on: home, in: entry)
         }
-        if let outbox = outboxes[route], outbox.isFull(for: message.sender) {
-            let reason =
-                "\(outbox.messages.count) messages with \(outbox.byteCount) bytes wait for the receiver's group"
-            return sendBack(message, because: reason, on: home, in: entry)
-        }
-        if message.wantsReply, isHoldFull, held.suffix(100).contains(where: { Self.isFor(message.sender, $0.bytes) }) {
-            let reason = "the sender's group keeps \(held.count) replies with \(heldByteCount) bytes after a trap"
+        // A logged message meets the limit when its record is applied.
+        if !entry.logsMessages,
+            let reason = outboxes[route]?.refusal(of: message.sender, countsReturned: true) ?? held.refusal(of: message)
+        {
             return sendBack(message, because: reason, on: home, in: entry)
         }
         var message = message
@@ -64,74 +73,126 @@ struct MessageStore: Sendable {
         enqueue(message, on: route, in: entry)
     }
 
-    /// A message that is on its way back already is dropped, so that none travels for ever.
+    /// A message that is on its way back already stays here, so that none travels for ever.
     mutating func sendBack(_ message: AddressedMessage, because reason: String, on route: MessageRoute, in entry: Stamp)
     {
-        returnedCount += 1
-        lastReturn = "\(message.text): \(reason)"
-        if message.purpose != .returned { enqueue(message.returned(because: reason), on: route, in: entry) }
-    }
-
-    mutating func hold(_ message: ArraySlice<UInt8>, in group: UInt8) {
-        held.append(HeldMessage(group: group, bytes: Array(message)))
-        heldByteCount += message.count
-    }
-
-    /// The actors whose replies are being held can then ask for no more.
-    private var isHoldFull: Bool {
-        held.count >= Self.maximumBacklog.count || heldByteCount >= Self.maximumBacklog.bytes
-    }
-
-    private static func isFor(_ receiver: ActorAddress, _ message: [UInt8]) -> Bool {
-        (try? AddressedMessage(decoding: message[...]))?.receiver == receiver
-    }
-
-    mutating func retryHeld(in entry: Stamp) throws(RaftError) {
-        // The first one has caused the hold. If it traps again, the others have arrived.
-        let all = held
-        dropHeld()
-        for message in all.dropFirst() + all.prefix(1) {
-            let home = MessageRoute(source: message.group, destination: message.group)
-            enqueue(
-                try AddressedMessage(decoding: message.bytes[...]), on: home,
-                in: entry)
+        if !entry.logsMessages {
+            noteReturn(of: message.text, because: reason)
+            if message.purpose != .returned { enqueue(message.returned(because: reason), on: route, in: entry) }
+        } else if message.purpose == .returned {
+            park(message, as: .undelivered, because: reason, in: entry)
+        } else {
+            enqueue(message.returned(because: reason, sentAt: entry.id.index), on: route, in: entry)
         }
     }
 
-    mutating func dropHeld() {
-        held = []
-        heldByteCount = 0
-    }
-
-    /// The entry that is being applied.
-    struct Stamp {
-        let id: LogID
-        let time: LeaderTime
-    }
-
-    /// Appends a message to the outbox of its route, whatever the limits.
+    /// Puts a message on its way, without any check.
     mutating func enqueue(_ message: AddressedMessage, on route: MessageRoute, in entry: Stamp) {
-        let at = outboxes.place(of: route)
-        if at == outboxes.count || outboxes[at].route != route {
-            let origin = StableHash.mix(entry.id.index.rawValue, UInt64(bitPattern: entry.time.nanoseconds)) | 1
-            outboxes.insert(Outbox(route: route, origin: origin), at: at)
+        guard !entry.logsMessages else { return unlogged.append(message, on: route, in: entry) }
+        appendToOutbox(MessageRecord.Message(route: route, entry: entry.id, time: entry.time, bytes: message.encoded))
+    }
+
+    /// Puts the leader's messages into the outboxes, in the place of those that this replica has computed.
+    mutating func apply(_ record: MessageRecord, in entry: Stamp) throws(RaftError) {
+        guard unlogged.advance(over: record) else { return }
+        for (offset, logged) in record.messages.enumerated() {
+            if let returned = try returnedByFullOutbox(logged) {
+                // It is in the right group already. On a route, it would delay the messages of other actors.
+                let id = MessagePosition(entry: entry.id, number: UInt64(offset + 1))
+                parked.add(ParkedMessage(returned, id: id, .queued))
+                note(returned)
+                continue
+            }
+            if AddressedMessage.isReturned(logged.bytes) { note(try AddressedMessage(decoding: logged.bytes[...])) }
+            appendToOutbox(logged)
         }
-        outboxes[at].append(Outbox.Message(entry: entry.id, bytes: message.encoded))
-        waitingCount += 1
+    }
+
+    private func returnedByFullOutbox(_ logged: MessageRecord.Message) throws(RaftError) -> AddressedMessage? {
+        guard inOutboxes.reaches(Self.maximumBacklog) else { return nil }
+        let message = try AddressedMessage(decoding: logged.bytes[...])
+        guard message.purpose == .message,
+            let reason = outboxes[logged.route]?.refusal(of: message.sender, countsReturned: false)
+        else { return nil }
+        return message.returned(because: reason, sentAt: logged.entry.index)
+    }
+
+    private mutating func appendToOutbox(_ message: MessageRecord.Message) {
+        let at = outboxes.place(of: message.route)
+        if at == outboxes.count || outboxes[at].route != message.route {
+            let origin = StableHash.mix(message.entry.index.rawValue, UInt64(bitPattern: message.time.nanoseconds)) | 1
+            outboxes.insert(Outbox(route: message.route, origin: origin), at: at)
+        }
+        outboxes[at].append(Outbox.Message(entry: message.entry, bytes: message.bytes))
+        inOutboxes.add(message.bytes)
     }
 
     mutating func confirm(_ confirmation: DeliveryEntry.Confirmation) {
         let at = outboxes.place(of: confirmation.route)
         guard at < outboxes.count, outboxes[at].route == confirmation.route else { return }
-        waitingCount -= outboxes[at].confirm(through: confirmation.last)
+        let bytesBefore = outboxes[at].byteCount
+        inOutboxes.count -= outboxes[at].confirm(through: confirmation.last)
+        inOutboxes.bytes -= bytesBefore - outboxes[at].byteCount
     }
 
-    /// The messages of one actor that are not known to have arrived, and those that are held for it.
-    func backlog(of sender: ActorAddress) -> Int {
-        let filter = AddressedMessage.SenderFilter(sender)
-        return outboxes.lazy.flatMap(\.messages).count { filter.matches($0.bytes) }
-            + held.count { Self.isFor(sender, $0.bytes) }
+    private mutating func note(_ returned: AddressedMessage) {
+        noteReturn(of: returned.textOfOriginal, because: returned.reasonOfReturn)
     }
+
+    private mutating func noteReturn(of message: String, because reason: String) {
+        returnedCount += 1
+        lastReturn = "\(message): \(reason)"
+    }
+
+    /// The messages of one actor that are not known to have arrived, and those that are parked for it.
+    func backlog(of actor: ActorAddress) -> Int {
+        let filter = AddressedMessage.SenderFilter(actor)
+        let hash = actor.stableHash
+        let loggedCount = outboxes.lazy.flatMap(\.messages).count { filter.matches($0.bytes) }
+        let unloggedCount = unlogged.counts.filter { $0.key.sender == hash }.values.reduce(0, +)
+        return loggedCount + unloggedCount + parked.usage.count(for: actor) + held.messages.count { $0.isFor(actor) }
+    }
+
+    // MARK: Parking
+
+    /// Parks the message that the entry delivers.
+    mutating func park(
+        _ message: AddressedMessage, as state: ParkedMessage.State, because reason: String = "", in entry: Stamp
+    ) {
+        parked.add(ParkedMessage(message, id: MessagePosition(entry: entry.id, number: 1), state, reason: reason))
+    }
+
+    mutating func carryOut(_ order: ParkingOrder, in entry: Stamp, version: UInt32, groupCount: Int) throws(RaftError) {
+        if order.selection.includesKeptReplies {
+            if order.action == .retry { try retryHeld(in: entry) }
+            if order.action == .drop { dropHeld() }
+        }
+        for message in parked.carryOut(order).compactMap(\.message) {
+            let route = MessageRoute(from: message.receiver, to: message.sender, groupCount: groupCount)
+            if let original = message.original {
+                send(original, on: route, in: entry, version: version)
+            } else {
+                // There is nothing to send again, but its receiver may take it by now.
+                enqueue(message, on: route.withinSource, in: entry)
+            }
+        }
+    }
+
+    mutating func hold(_ message: ArraySlice<UInt8>, in group: UInt8) {
+        held.append(KeptReplies.Message(group: group, bytes: Array(message)))
+    }
+
+    mutating func retryHeld(in entry: Stamp) throws(RaftError) {
+        // The first one has caused the hold. If it traps again, the others have arrived.
+        let all = held.messages
+        dropHeld()
+        for message in all.dropFirst() + all.prefix(1) {
+            let home = MessageRoute(source: message.group, destination: message.group)
+            enqueue(try AddressedMessage(decoding: message.bytes[...]), on: home, in: entry)
+        }
+    }
+
+    mutating func dropHeld() { held = KeptReplies() }
 
     // MARK: Receiving
 
@@ -150,39 +211,59 @@ struct MessageStore: Sendable {
 
     // MARK: Snapshots
 
+    /// Whether release 0.5.0 can read its snapshot. That is always so before ``ClusterVersion/loggedMessages``.
+    private var hasReleasedForm: Bool { unlogged.isUnused && parked.isUnused }
+    /// Begins the saved messages otherwise. It is no ``firstVersion``.
+    private static let loggedFormMark: Int64 = -2
+
     /// All but the ``progress``.
     var encodedMessages: [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(8 + outboxes.reduce(20 * waitingCount) { $0 + $1.byteCount })
+        bytes.reserveCapacity(64 + 20 * count + byteCount)
+        if !hasReleasedForm {
+            bytes.put(Self.loggedFormMark)
+            unlogged.encode(into: &bytes)
+            parked.encode(into: &bytes)
+        }
         bytes.put(firstVersion.map(Int64.init) ?? -1)
         for message in outboxes.lazy.flatMap(\.messages) {
             bytes.put(entry: message.entry)
             bytes.put(counted: message.bytes)
         }
-        for message in held {
+        for message in held.messages {
             bytes.append(message.group)
             bytes.put(counted: message.bytes)
         }
         return bytes
     }
 
-    /// For comparing replicas and releases.
-    var digest: UInt64 {
-        outboxes.lazy.flatMap(\.messages).reduce(StableHash.fnv(progress.encoded) &+ UInt64(held.count)) {
-            StableHash.mix($0, StableHash.fnv($1.bytes))
+    /// For comparing replicas and releases. Equal messages may have different bytes, so these count only where release
+    /// 0.5.0 may be compared with this one.
+    func digest(at version: ClusterVersion) -> UInt64 {
+        let routes = StableHash.fnv(progress.encoded) &+ UInt64(held.count)
+        guard version < .loggedMessages else {
+            return StableHash.mix(routes, StableHash.mix(unlogged.digest, parked.digest))
         }
+        return outboxes.lazy.flatMap(\.messages).reduce(routes) { StableHash.mix($0, StableHash.fnv($1.bytes)) }
     }
 }
 
 extension MessageStore {
     init(_ progress: DeliveryProgress, messages: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(messages, of: "saved messages between actors")
-        firstVersion = UInt32(exactly: try rest.take(Int64.self))
+        var first = try rest.take(Int64.self)
+        if first == Self.loggedFormMark {
+            unlogged = try UnloggedMessages(from: &rest)
+            parked = try ParkedMessages(from: &rest)
+            first = try rest.take(Int64.self)
+        }
+        firstVersion = UInt32(exactly: first)
         inboxes = progress.inboxes
         gapCount = inboxes.count(where: \.hasGap)
         for saved in progress.outboxes {
             let outbox = try Outbox(saved, from: &rest)
-            waitingCount += outbox.messages.count
+            inOutboxes.count += outbox.messages.count
+            inOutboxes.bytes += outbox.byteCount
             outboxes.append(outbox)
         }
         while !rest.rest.isEmpty {

@@ -24,6 +24,7 @@ struct Outbox: Sendable {
     private(set) var progress: Progress
     private(set) var messages = Deque<Message>()
     private(set) var byteCount = 0
+    private var returned = MessageLoad()
 
     init(route: MessageRoute, origin: UInt64) { progress = Progress(route: route, origin: origin) }
 
@@ -31,9 +32,7 @@ struct Outbox: Sendable {
     init(_ progress: Progress, from reader: inout ByteReader) throws(RaftError) {
         self.progress = progress
         for _ in 0..<(progress.last.number &- progress.confirmed.number) {
-            let message = Message(entry: try reader.takeEntry(), bytes: try reader.takeCounted())
-            messages.append(message)
-            byteCount += message.bytes.count
+            store(Message(entry: try reader.takeEntry(), bytes: try reader.takeCounted()))
         }
     }
 
@@ -47,9 +46,14 @@ struct Outbox: Sendable {
 
     func count(through last: MessagePosition) -> Int { firstOffset(below: messages.count) { position(at: $0) > last } }
 
-    mutating func append(_ message: Message) {
+    private mutating func store(_ message: Message) {
         messages.append(message)
         byteCount += message.bytes.count
+        if AddressedMessage.isReturned(message.bytes) { returned.add(message.bytes) }
+    }
+
+    mutating func append(_ message: Message) {
+        store(message)
         progress.last = MessagePosition(entry: message.entry, number: progress.last.number &+ 1)
     }
 
@@ -57,7 +61,11 @@ struct Outbox: Sendable {
     mutating func confirm(through last: MessagePosition) -> Int {
         let count = count(through: last)
         progress.confirmed = position(at: count - 1)
-        for _ in 0..<count { byteCount -= messages.removeFirst().bytes.count }
+        for _ in 0..<count {
+            let bytes = messages.removeFirst().bytes
+            byteCount -= bytes.count
+            if AddressedMessage.isReturned(bytes) { returned.remove(bytes) }
+        }
         // A deque never shrinks by itself.
         if messages.isEmpty { messages = [] }
         return count
@@ -68,12 +76,25 @@ struct Outbox: Sendable {
         return messages.count >= limit.count / 2 || byteCount >= limit.bytes / 2
     }
 
+    /// - Parameter countsReturned: as before cluster version 5, when returned messages could push out all others.
+    private func load(countsReturned: Bool) -> MessageLoad {
+        let ignored = countsReturned ? MessageLoad() : returned
+        return MessageLoad(count: messages.count - ignored.count, bytes: byteCount - ignored.bytes)
+    }
+
+    /// Why it takes no further message of an actor; nil if it does.
+    func refusal(of sender: ActorAddress, countsReturned: Bool) -> String? {
+        let load = load(countsReturned: countsReturned)
+        guard isFull(for: sender, at: load) else { return nil }
+        return "\(load.count) messages with \(load.bytes) bytes wait for the receiver's group"
+    }
+
     /// A full outbox takes another tenth from actors that have sent less than 2 % of its newest messages. So a flood
     /// from a few actors does not shut out the others.
-    func isFull(for sender: ActorAddress) -> Bool {
+    private func isFull(for sender: ActorAddress, at load: MessageLoad) -> Bool {
         let limit = MessageStore.maximumBacklog
-        guard messages.count >= limit.count || byteCount >= limit.bytes else { return false }
-        guard messages.count < limit.count / 10 * 11, byteCount < limit.bytes / 10 * 11 else { return true }
+        guard load.reaches(limit) else { return false }
+        guard load.count < limit.count / 10 * 11, load.bytes < limit.bytes / 10 * 11 else { return true }
         let newest = messages.suffix(1000)
         let filter = AddressedMessage.SenderFilter(sender)
         var room = max(newest.count / 50, 1)

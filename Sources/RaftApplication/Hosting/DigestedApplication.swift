@@ -22,7 +22,9 @@ struct DigestedApplication<Machine: Application>: Encodable {
             try container.encode(context.timerRecords(), forKey: .timers)
         }
         try container.encode(context.effects.records, forKey: .effects)
-        if !context.messageStore.isEmpty { try container.encode(context.messageStore.digest, forKey: .messages) }
+        if !context.messageStore.isEmpty {
+            try container.encode(context.messageStore.digest(at: context.clusterVersion), forKey: .messages)
+        }
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
     }
 }

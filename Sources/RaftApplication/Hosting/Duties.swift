@@ -102,7 +102,8 @@ final class Duties<Machine: Application>: Sendable {
             state.rules.map {
                 AgendaStatus(
                     timerCount: state.counts.timers, heldTimerCount: state.counts.held,
-                    effectCount: state.counts.effects, failures: $0.failures, hasPerformer: state.performer != nil)
+                    effectCount: state.counts.effects, heldEffectCount: $0.held.count, failures: $0.failures,
+                    hasPerformer: state.performer != nil)
             }
         }
         guard var status = known else { return nil }

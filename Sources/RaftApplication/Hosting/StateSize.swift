@@ -56,9 +56,7 @@ extension HostedApplication {
         // They may all be undecoded.
         size.decodingBytes += size.timers.bytes
         size.keys = StateSize.Part(count: context.keys.count, bytes: context.keys.byteCount)
-        size.messages = StateSize.Part(
-            count: context.messageStore.waitingCount,
-            bytes: context.messageStore.outboxes.reduce(0) { $0 + $1.byteCount })
+        size.messages = StateSize.Part(count: context.messageStore.count, bytes: context.messageStore.byteCount)
         return size
     }
 }

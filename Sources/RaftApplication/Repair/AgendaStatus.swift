@@ -3,6 +3,7 @@ internal import Raft
 /// What the leader of an application tells `raft status` and the metrics.
 package struct AgendaStatus: Sendable {
     package var timerCount = 0, heldTimerCount = 0, effectCount = 0
+    package var heldEffectCount = 0
     /// How far the time is ahead of the clocks of a quorum.
     package var offset = Duration.zero
     var failures: [EffectID: DutyRules.Failure] = [:]
@@ -10,6 +11,8 @@ package struct AgendaStatus: Sendable {
     var hasPerformer = true
     /// Of the messages between actors: those that are not known to have arrived, and those that could not be delivered.
     package var messageCount = 0, returnedMessageCount = 0
+    /// Those that are held, or are undelivered and not handled by the program.
+    package var parkedMessageCount = 0, parkedMessageBytes = 0
     /// Whether one of the problems is a gap that a recovery has left.
     package var hasMessageGap = false
     var deliveryProblems: [String] = []
@@ -37,6 +40,7 @@ package struct AgendaStatus: Sendable {
 
     package var problems: [String] {
         var lines = deliveryProblems + timeProblems
+        if heldEffectCount > 0 { lines.append("effects that are held: \(heldEffectCount); see `raft held list`") }
         if let (id, failure) = failures.min(by: { $0.key < $1.key }) {
             lines.append(
                 "failing effects: \(failures.count); see `raft effect list`. The oldest is \(id), after attempt \(failure.count): \(failure.reason)"
@@ -53,8 +57,10 @@ package struct AgendaStatus: Sendable {
     var gauges: [String: Double] {
         [
             "timers": Double(timerCount), "held_timers": Double(heldTimerCount),
+            "held_effects": Double(heldEffectCount),
             "pending_effects": Double(effectCount), "failing_effects": Double(failures.count),
             "pending_messages": Double(messageCount), "undelivered_messages": Double(returnedMessageCount),
+            "parked_messages": Double(parkedMessageCount), "parked_message_bytes": Double(parkedMessageBytes),
             "time_offset_seconds": offset / .seconds(1),
             "clock_skew_seconds": (skews.map(\.skew.magnitude).max() ?? .zero) / .seconds(1),
         ]

@@ -10,14 +10,15 @@ package struct AgendaView<Machine: Application>: Sendable {
         /// All held timers for nil.
         case resumeTimer(String?)
         case resetTime(movesTimers: Bool)
-        /// For the replies and undelivered messages that the group keeps. Without any, they do nothing.
-        case retryReplies, dropReplies
+        /// For the id of a parked message, or for all `messages`, `replies` or `undelivered` ones, if there are any.
+        case retryMessages(String)
+        case dropMessages(String)
     }
     private typealias Entry = HostedCommand<Machine.Command>
 
-    fileprivate let node: ApplicationNode<Machine>
+    let node: ApplicationNode<Machine>
     fileprivate let term: Term
-    fileprivate let context: ApplicationContext<Machine>
+    let context: ApplicationContext<Machine>
 
     package var timerCount: Int { context.timers.count }
     package var effectCount: Int { context.effects.count }
@@ -45,12 +46,11 @@ package struct AgendaView<Machine: Application>: Sendable {
 
     /// - Parameter done: gets the error, or nil once the entry is applied.
     package func carryOut(_ order: Order, done: @escaping @Sendable (RaftError?) -> Void) {
-        switch order {
-        case .retryReplies, .dropReplies: if context.messageStore.held.isEmpty { return done(nil) }
-        default: break
-        }
         let entry: Entry
-        do { entry = Entry(try content(for: order), requiredVersion: Machine.firstVersion) } catch {
+        do {
+            guard let content = try content(for: order) else { return done(nil) }
+            entry = Entry(content, requiredVersion: Machine.firstVersion)
+        } catch {
             return done(error)
         }
         let isReset = if case .resetTime = order { true } else { false }
@@ -63,7 +63,8 @@ package struct AgendaView<Machine: Application>: Sendable {
         }
     }
 
-    private func content(for order: Order) throws(RaftError) -> Entry.Content {
+    /// Nil if there is nothing to do.
+    private func content(for order: Order) throws(RaftError) -> Entry.Content? {
         let repair: AgendaRepair
         switch order {
         case .dropEffect(let text):
@@ -72,8 +73,8 @@ package struct AgendaView<Machine: Application>: Sendable {
             }
             return .upkeep(
                 .unstamped, done: context.effects.report([id], through: context.entry.index, of: Machine.self))
-        case .retryReplies: return .messages(.unstamped, .retry)
-        case .dropReplies: return .messages(.unstamped, .drop)
+        case .retryMessages(let name): return try entry(to: .retry, name).map { .messages(.unstamped, $0) }
+        case .dropMessages(let name): return try entry(to: .drop, name).map { .messages(.unstamped, $0) }
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
             guard context.timers.heldCount > 0 else { throw Self.refusal("no timer is held") }
@@ -115,7 +116,7 @@ package struct AgendaView<Machine: Application>: Sendable {
         return (bytes, record.isHeld)
     }
 
-    private static func refusal(_ text: String) -> RaftError { RaftError(.invalidConfiguration, text) }
+    static func refusal(_ text: String) -> RaftError { RaftError(.invalidConfiguration, text) }
 }
 
 extension ApplicationNode {

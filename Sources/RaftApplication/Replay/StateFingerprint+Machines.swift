@@ -39,7 +39,7 @@ extension HostedApplication {
             visit("(effects)", context.effects.records)
         }
         if messageApplier != nil {
-            let digest = context.messageStore.isEmpty ? 0 : context.messageStore.digest
+            let digest = context.messageStore.isEmpty ? 0 : context.messageStore.digest(at: context.clusterVersion)
             visit("(messages)", digest)
         }
     }

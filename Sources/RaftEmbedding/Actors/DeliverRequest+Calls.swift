@@ -5,7 +5,7 @@ extension DeliverRequest {
     package static let timeout = Duration.seconds(5)
 
     package init(_ batches: [EncodedBatch], forwards: Bool) {
-        self.init(batches: batches.map(MessageBatch.init(entries:)), forwards: forwards)
+        self.init(batches: batches.map(MessageBatch.init(splitting:)), forwards: forwards)
     }
 
     /// Decodes the answer to this request.
@@ -23,10 +23,23 @@ extension DeliverRequest {
             Block {
                 call.answering { () throws(RPCStatus) in
                     let request = try DeliverRequest(decoding: request)
-                    receiver.receive(batches: request.batches.map(\.entries), forwards: request.forwards, on: loop) {
+                    receiver.receive(batches: request.batches.map(\.whole), forwards: request.forwards, on: loop) {
                         call.answer($0) { BatchResponse(results: $0.map { $0.mapError { RPCStatus($0) } }).encoded() }
                     }
                 }
             })
+    }
+}
+
+extension MessageBatch {
+    init(splitting batch: EncodedBatch) {
+        let parts = batch.map { SplitDelivery($0) }
+        let hasHistories = parts.contains { !$0.history.isEmpty }
+        self.init(entries: parts.map(\.entry), histories: hasHistories ? parts.map(\.history) : [])
+    }
+
+    var whole: EncodedBatch {
+        guard histories.count == entries.count else { return entries }
+        return zip(entries, histories).map { SplitDelivery(entry: $0, history: $1).whole }
     }
 }

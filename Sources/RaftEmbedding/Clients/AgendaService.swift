@@ -20,7 +20,8 @@ struct AgendaService<Machine: Application>: Sendable {
     var table: ServiceTable {
         var table = ServiceTable()
         table.register(ClientMethods.listAgenda, ListAgendaRequest.init(decoding:)) { call, request in
-            serve(call, request.isForEffects ? "list effects" : "list timers") { view, answer in
+            let subject = request.isForWaitingWork ? "waiting work" : request.isForEffects ? "effects" : "timers"
+            serve(call, "list \(subject)") { view, answer in
                 do {
                     let list = try node.raft.traps.runOnState(.savingState) { Self.list(view, request) }
                     answer(.success(list.encoded()))
@@ -54,6 +55,14 @@ struct AgendaService<Machine: Application>: Sendable {
     }
 
     private static func list(_ view: AgendaView<Machine>, _ request: ListAgendaRequest) -> ListAgendaResponse {
+        if request.isForWaitingWork {
+            let work = view.waitingWork(limit: request.limit)
+            let items = work.items.map {
+                ListAgendaResponse.Item(
+                    id: $0.id, value: $0.text, problem: $0.reason.cut(toBytes: 600), kind: $0.kind.rawValue)
+            }
+            return ListAgendaResponse(items: items, count: UInt64(work.count))
+        }
         if request.isForEffects {
             let items = view.effects(limit: request.limit).map {
                 ListAgendaResponse.Item(
@@ -78,8 +87,10 @@ struct AgendaService<Machine: Application>: Sendable {
         case .resumeAllTimers: (.resumeTimer(nil), "resume all held timers")
         case .resetTime: (.resetTime(movesTimers: true), "reset the time")
         case .resetTimeOnly: (.resetTime(movesTimers: false), "reset the time, and keep the due times")
-        case .retryReplies: (.retryReplies, "retry the held replies")
-        case .dropReplies: (.dropReplies, "drop the held replies")
+        case .retryReplies: (.retryMessages("replies"), "retry the held replies")
+        case .dropReplies: (.dropMessages("replies"), "drop the held replies")
+        case .retryMessages: (.retryMessages(id), "retry waiting messages: \(id)")
+        case .dropMessages: (.dropMessages(id), "drop waiting messages: \(id)")
         }
     }
 }

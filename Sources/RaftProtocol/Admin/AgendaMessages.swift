@@ -26,10 +26,12 @@ package struct ListAgendaRequest: Hashable, MappedMessage {
     /// So many items fit into one answer.
     package static let maximumLimit = 2000
     package var isForEffects: Bool
+    package var isForWaitingWork: Bool
     package var limit: Int
 
-    package init(isForEffects: Bool, limit: Int) {
+    package init(isForEffects: Bool, isForWaitingWork: Bool = false, limit: Int) {
         self.isForEffects = isForEffects
+        self.isForWaitingWork = isForWaitingWork
         self.limit = min(max(limit, 0), Self.maximumLimit)
     }
 
@@ -37,6 +39,7 @@ package struct ListAgendaRequest: Hashable, MappedMessage {
         raft__admin__v1__list_agenda_request__init, Self(isForEffects: false, limit: 0))
     package mutating func map(_ message: inout Raft__Admin__V1__ListAgendaRequest, _ field: FieldMapper) {
         field(&isForEffects, &message.effects)
+        field(&isForWaitingWork, &message.waiting_work)
         limit = min(field.clamped(limit, &message.limit), Self.maximumLimit)
     }
 }
@@ -47,9 +50,17 @@ package struct ListAgendaResponse: Hashable, MappedMessage {
         package var due: Int64
         package var failureCount: UInt64
         package var problem: String?
+        package var kind: String
 
-        package init(id: String, value: String, due: Int64 = 0, failureCount: UInt64 = 0, problem: String?) {
-            (self.id, self.value, self.due, self.failureCount, self.problem) = (id, value, due, failureCount, problem)
+        package init(
+            id: String, value: String, due: Int64 = 0, failureCount: UInt64 = 0, problem: String?, kind: String = ""
+        ) {
+            self.id = id
+            self.value = value
+            self.due = due
+            self.failureCount = failureCount
+            self.problem = problem
+            self.kind = kind
         }
     }
     package var items: [Item]
@@ -69,6 +80,7 @@ package struct RepairAgendaRequest: Hashable, MappedMessage {
     package enum Action: UInt32, Sendable {
         case dropEffect = 1
         case dropTimer, resumeTimer, resumeAllTimers, resetTime, resetTimeOnly, retryReplies, dropReplies
+        case retryMessages, dropMessages
     }
     package var action: Action
     package var id: String
@@ -94,5 +106,6 @@ extension ListAgendaResponse.Item: MappedMessage {
         field(&due, &message.due)
         field(&failureCount, &message.failure_count)
         field(&problem, &message.problem)
+        field(&kind, &message.kind)
     }
 }

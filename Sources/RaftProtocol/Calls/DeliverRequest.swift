@@ -24,12 +24,18 @@ package struct DeliverRequest: Hashable, MappedMessage {
 /// `raft.host.v1.Parcel`: messages from the actors of one group to those of another.
 package struct MessageBatch: Hashable, MappedMessage {
     package var entries: [[UInt8]]
+    /// One for each entry, or none.
+    package var histories: [[UInt8]]
 
-    package init(entries: [[UInt8]]) { self.entries = entries }
+    package init(entries: [[UInt8]], histories: [[UInt8]] = []) {
+        self.entries = entries
+        self.histories = histories
+    }
 
     package static let format = MessageFormat(
         raft__host__v1__parcel__init, Self(entries: []), budget: ClientMethods.unpackBudget)
     package mutating func map(_ message: inout Raft__Host__V1__Parcel, _ field: FieldMapper) {
         field.list(&entries, &message.entries, &message.n_entries)
+        field.list(&histories, &message.histories, &message.n_histories)
     }
 }

@@ -1,6 +1,8 @@
 /// Lets the service come to rest, and has the ledger judge the accounts on all replicas.
 struct Audit {
     let world: ServiceWorld
+    /// Whether messages may go on waiting for the end of a hold.
+    var excusesParked = false
 
     /// Returns the accounts.
     @discardableResult
@@ -54,7 +56,8 @@ struct Audit {
             leader.raft.withStatus({ $0.lastApplied == $0.last.index })
         else { return "group \(group) has no leader that has applied its log" }
         let callCount = world.clients[group].openCount
-        guard callCount + status.messageCount + status.timerCount + status.effectCount > 0 else { return nil }
+        let messageCount = status.messageCount - (excusesParked ? status.parkedMessageCount : 0)
+        guard callCount + messageCount + status.timerCount + status.effectCount > 0 else { return nil }
         return
             "group \(group) has \(callCount) calls, \(status.messageCount) messages, \(status.timerCount) timers and \(status.effectCount) effects left; \(status.problems)"
     }

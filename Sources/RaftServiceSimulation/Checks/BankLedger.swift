@@ -7,8 +7,6 @@ struct BankLedger {
         var isAcknowledged = false
         /// Whether a recovery of one of its two groups may have harmed it.
         var isExposed = false
-        /// Whether a trap or a hold may have sent it back.
-        var mayReturn = false
         /// Whether the outside world has heard of it, and the id of that effect in the current generation.
         var isAnnounced = false
         var effect: EffectID?
@@ -20,27 +18,16 @@ struct BankLedger {
     private(set) var transfers: [Transfer] = []
     private(set) var hasRecovered = false
     private var hasRestored = false
-    /// The accounts whose credits may be held at the moment.
-    private var heldAccounts: Set<String> = []
 
     mutating func order(_ kind: BankAccount.Order.Kind, from sender: String, to receiver: String, amount: Int)
         -> BankAccount.Order
     {
         let order = BankAccount.Order(number: transfers.count, kind: kind, receiver: receiver, amount: amount)
-        transfers.append(Transfer(sender: sender, order: order, mayReturn: heldAccounts.contains(receiver)))
+        transfers.append(Transfer(sender: sender, order: order))
         return order
     }
 
     mutating func acknowledge(_ number: Int) { transfers[number].isAcknowledged = true }
-
-    /// Allows the transfers to an account to come back, until ``endHolds()``.
-    mutating func expectHold(of account: String) {
-        heldAccounts.insert(account)
-        for at in transfers.indices where transfers[at].order.receiver == account { transfers[at].mayReturn = true }
-    }
-
-    mutating func expectTrap(at number: Int) { transfers[number].mayReturn = true }
-    mutating func endHolds() { heldAccounts = [] }
 
     /// Notes an attempt of an effect. Returns false if an earlier one had another id, so that it would count twice.
     mutating func announce(_ number: Int, as id: EffectID) -> Bool {
@@ -117,9 +104,7 @@ struct BankLedger {
         let numbers = Set(pair.map(\.order.number))
         let sent = sender.sent.filter(numbers.contains)
         let returned = sender.returned.filter(numbers.contains)
-        func isBack(_ number: Int) -> Bool {
-            transfers[number].order.kind == .unlisted || transfers[number].mayReturn && returned.contains(number)
-        }
+        func isBack(_ number: Int) -> Bool { transfers[number].order.kind == .unlisted }
         let due = sent.filter { !isBack($0) }
         let lists = [
             ("credited", receiver.credited.filter(numbers.contains), due), ("returned", returned, sent.filter(isBack)),

@@ -28,38 +28,42 @@ struct ProgramTrap: Episode {
     }
 
     func run() throws {
-        if place == .credit, world.program.mistake != .ignoresUndelivered { world.ledger.expectHold(of: receiver) }
         try world.pass(milliseconds: 500)
         if world.chance(30) { try passOverWithoutHelp() } else { try correct(world.pick(Bug.allCases)) }
         world.program.trap = nil
         guard world.program.mistake != .keepsHolds else { return }
         for host in world.hosts { _ = host.traps?.release(nil) }
-        world.ledger.endHolds()
     }
 
     /// Sends the transfers at which the program traps, among correct ones, and returns their numbers.
     private func send(trappingCount: Int, where strikes: @escaping (ServiceHost) -> Bool) throws -> [Int] {
         let numbers = try world.pay(from: sender, Array(repeating: (.plain, receiver), count: trappingCount + 2))
         let trapping = Array(numbers[1...trappingCount])
-        for number in trapping { world.ledger.expectTrap(at: number) }
         for host in world.hosts { host.trapCount = 0 }
         world.program.trap = ProgramFaults.Trap(place: place, transfers: Set(trapping), strikes: strikes)
         return trapping
     }
 
-    /// L19: an entry at which every replica traps is passed over, and its sender is told.
+    /// L19: an entry at which every replica traps is passed over, and its client is told. An actor's message waits for the
+    /// end of the hold.
     private func passOverWithoutHelp() throws {
         world.say("every build traps at a \(place) from \(sender) to \(receiver)")
         let client = world.clients[SimulatedBank.group(of: sender)]
         let numbers = try send(trappingCount: world.pick([1, 2])) { _ in true }
         try world.pass(milliseconds: 8000)
-        let returned = try Audit(world: world).run()[sender]?.returned ?? []
+        try Audit(world: world, excusesParked: true).drain()
         let trapCounts = world.hosts.map(\.trapCount)
-        let isTold = numbers.allSatisfy { client.refused.contains($0) || returned.contains($0) }
-        guard isTold, trapCounts.allSatisfy({ $0 <= 2 }) else {
+        let parkedCount = world.leader(of: SimulatedBank.group(of: receiver))?.agendaStatus?.parkedMessageCount ?? 0
+        let isReported = numbers.allSatisfy { client.refused.contains($0) } || parkedCount >= numbers.count
+        guard isReported, trapCounts.allSatisfy({ $0 <= 2 }) else {
             throw Violation(
-                invariant: "L19", text: "the hosts have trapped \(trapCounts) times; the sender is told: \(isTold)")
+                invariant: "L19", text: "the hosts have trapped \(trapCounts) times; it is reported: \(isReported)")
         }
+        if place == .credit {
+            world.program.trap = nil
+            for host in world.hosts { _ = host.traps?.release(nil) }
+        }
+        try Audit(world: world).run()
     }
 
     /// I48: an entry that any replica has applied is passed over by none.
