@@ -303,6 +303,21 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftLinkBroken",alertstate="firing",instance="b",job="raft",peer="3",severity="warning"}', value: 1 }
 
+  - name: Messages stay parked through a change of leader
+    interval: 1m
+    input_series:
+      - { series: 'raft_parked_messages{job="raft",instance="a"}', values: "2x3 0x6" }
+      - { series: 'raft_parked_messages{job="raft",instance="b"}', values: "0x3 2x6" }
+      - { series: 'raft_held_timers{job="raft",instance="a"}', values: "0x10" }
+      - { series: 'raft_held_timers{job="raft",instance="b"}', values: "0x10" }
+      - { series: 'raft_held_effects{job="raft",instance="a"}', values: "0x10" }
+      - { series: 'raft_held_effects{job="raft",instance="b"}', values: "0x10" }
+    promql_expr_test:
+      - expr: ALERTS{alertname="RaftWorkWaits"}
+        eval_time: 6m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftWorkWaits",alertstate="firing",job="raft",severity="warning"}', value: 1 }
+
   - name: One member's backups fail, and in another cluster nobody makes any
     interval: 4m
     input_series:

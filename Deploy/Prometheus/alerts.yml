@@ -234,6 +234,14 @@ groups:
           summary: "{{ $labels.instance }} cannot use its new certificate files"
           description: "It continues with the old ones until they expire. `raft status` says what is wrong with the new ones."
 
+      - alert: RaftWorkWaits
+        expr: sum by (job) (raft_parked_messages + raft_held_timers + raft_held_effects) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} messages, timers and effects of {{ $labels.job }} are held or undelivered"
+          description: "`raft held list` says why. Correct the program, or use `raft held retry` or `raft held drop`. When too many messages wait, new work is refused."
+
       - alert: RaftBackupMissing
         expr: min by (job) (raft_backup_age_seconds) > 2 * max by (job) (raft_backup_interval_seconds)
         for: 10m

@@ -6,69 +6,106 @@ struct HeldCommand: ParsableCommand {
 
 struct HeldList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List what is held or hangs, in all groups.",
+        commandName: "list", abstract: "List what is held or hangs, and the work that waits, in all groups.",
         discussion: """
-            It asks every node or host, and needs no leader.
+            It asks every node or host for its holds, which needs no leader. The leaders add the work that waits: held \
+            messages between actors, timers and effects, and undelivered messages that the program has not handled.
 
             \(Failure.exitCodeHelp)
             """)
 
+    @Option(help: ArgumentHelp("List at most so much waiting work of each group.", valueName: "n"))
+    var limit = 20
     @OptionGroup var options: ClientOptions
+
+    func validate() throws {
+        guard (1...ListAgendaRequest.maximumLimit).contains(limit) else {
+            throw ValidationError("--limit \(limit): from 1 to \(ListAgendaRequest.maximumLimit)")
+        }
+    }
 
     func run() async throws {
         let table = try await HeldTable(options)
-        try Console.out(options.output == .json ? table.json.text + "\n" : table.text, orExitWith: .unwritten)
+        let waiting = try await WaitingWorkTable(options, limit: limit)
+        let text = options.output == .json ? table.json(waiting: waiting).text + "\n" : table.text + waiting.text
+        try Console.out(text, orExitWith: .unwritten)
     }
 }
 
 struct HeldRetry: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retry", abstract: "End a hold, so that the code runs again.",
+        commandName: "retry", abstract: "End a hold, so that the code runs again, or retry waiting work.",
         discussion: """
-            A held effect, timer or entry is tried again. Refused commands and queries are accepted again, but a command that \
+            The work that waits for the hold is tried again. Refused commands and queries are accepted again, but a command that \
             was passed over is not repeated. If the cause is still there, the program traps again.
 
-            Replies and undelivered messages of actors that arrive during a hold are kept, also when it ends. Once all members \
-            can apply them, `raft held retry replies` delivers those of all groups.
+            An undelivered message is sent again. `undelivered` does that for all groups. `replies` delivers the replies that \
+            were skipped, or kept before cluster version 5. `messages` retries all messages that wait for you.
 
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The hold, as `raft held list` names it, or `replies`.") var id: String
+    @Argument(help: "An id from `raft held list`, or `messages`, `undelivered` or `replies`.") var id: String
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        if id == HeldTable.replies { return try await HeldTable.repairReplies(.retryReplies, "resumed", options) }
+        if let selection = HeldTable.selections[id] {
+            try await HeldTable.repairAllGroups(
+                .init(id == "replies" ? .retryReplies : .retryMessages, id: id), options)
+            return try Group.say("resumed \(selection)", options)
+        }
+        if let work = WaitingWorkID(id) {
+            try await HeldTable.repair(work.retry(), in: work.group, options)
+            return try Group.say("resumed \(ByteText.legible(id))", options)
+        }
         let item = try await HeldTable(options).item(id)
         // First, because the timer may trap at once, and that hold must stay.
         let absence = try await HeldTable(options, releasing: id).absence
-        if item.kind == "timer", !item.key.isEmpty {
-            try await HeldTable.repair(.init(.resumeTimer, id: item.key), in: item.group, options)
-        }
+        if item.kind == "timer", !item.key.isEmpty { try await resumeTimer(of: item) }
         try Group.say("ended the hold \(id)" + absence, options)
+    }
+
+    /// From cluster version 5 on, the leader may have done that already, and then refuses.
+    private func resumeTimer(of hold: HeldResponse.Item) async throws {
+        do {
+            try await HeldTable.repair(.init(.resumeTimer, id: hold.key), in: hold.group, options)
+        } catch let refusal as Failure where refusal.code == .refused {
+            let timers = try await options.withAdmin(inGroup: hold.group.isEmpty ? nil : hold.group) { client, _ in
+                try await client.list(
+                    ListAgendaRequest(isForEffects: false, limit: .max), timeout: options.timeout.duration)
+            }
+            if timers.items.contains(where: { $0.id == hold.key && $0.problem != nil }) { throw refusal }
+        }
     }
 }
 
 struct HeldDrop: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drop", abstract: "Give up on a held effect or timer, or on kept replies.",
+        commandName: "drop", abstract: "Give up on waiting messages, or on a held effect or timer.",
         discussion: """
-            The application is not told. `raft held drop replies` gives up on the replies and undelivered messages of actors \
-            that all groups keep.
+            The application is not told. These words drop many messages between actors, in all groups: `undelivered` those \
+            that could not be delivered, `replies` the held replies and calls of `undelivered`, and `messages` all that wait.
 
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The hold, as `raft held list` names it, or `replies`.") var id: String
+    @Argument(help: "An id from `raft held list`, or `messages`, `undelivered` or `replies`.") var id: String
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        if id == HeldTable.replies { return try await HeldTable.repairReplies(.dropReplies, "dropped", options) }
+        if let selection = HeldTable.selections[id] {
+            try await HeldTable.repairAllGroups(.init(id == "replies" ? .dropReplies : .dropMessages, id: id), options)
+            return try Group.say("dropped \(selection)", options)
+        }
+        if let work = WaitingWorkID(id) {
+            try await HeldTable.repair(work.drop, in: work.group, options)
+            return try Group.say("dropped \(ByteText.legible(id))", options)
+        }
         let item = try await HeldTable(options).item(id)
         guard item.kind == "effect" || item.kind == "timer" else {
             throw Failure(
                 .refused,
-                "\(id) is no effect or timer; `raft held retry \(id)` ends the hold, and `raft held drop replies` drops the replies that it has kept"
+                "\(id) is no effect or timer; `raft held retry \(id)` ends the hold, and `raft held list` has the ids of the messages that wait for it"
             )
         }
         try await HeldTable.repair(

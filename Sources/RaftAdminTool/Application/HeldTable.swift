@@ -49,22 +49,22 @@ struct HeldTable {
         }
     }
 
-    /// Stands in the place of an id, which is hexadecimal.
-    static let replies = "replies"
+    /// These stand in the place of an id, which is hexadecimal.
+    static let selections = [
+        "replies": "all replies and undelivered messages that were kept", "messages": "all waiting messages",
+        "undelivered": "all undelivered messages",
+    ]
 
-    /// Asks every group, because a new leader reports its kept replies only after it has caught up.
-    static func repairReplies(_ action: RepairAgendaRequest.Action, _ verb: String, _ options: ClientOptions)
-        async throws
-    {
+    /// Asks every group, because a new leader reports its waiting messages only after it has caught up.
+    static func repairAllGroups(_ request: RepairAgendaRequest, _ options: ClientOptions) async throws {
         let rows = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1).rows }
         var failure: Failure?
         for group in rows?.map(\.replica.group) ?? [""] {
-            do { try await repair(.init(action), in: group, options) } catch let error as Failure {
+            do { try await repair(request, in: group, options) } catch let error as Failure {
                 failure = Failure(error.code, (group.isEmpty ? "" : "group \(group): ") + error.message)
             }
         }
         if let failure { throw failure }
-        try Group.say("\(verb) all replies and undelivered messages that were kept", options)
     }
 
     var absence: String { silent.isEmpty ? "" : "; no answer from \(silent.joined(separator: ", "))" }
@@ -79,13 +79,16 @@ struct HeldTable {
         return table.text(color: false) + (silent.isEmpty ? "" : "\(absence.dropFirst(2))\n")
     }
 
-    var json: JSON {
+    func json(waiting: WaitingWorkTable) -> JSON {
         let items = rows.map { item, nodes in
             JSON.object([
                 .init("id", .string(item.id)), .init("group", .string(item.group)), .init("kind", .string(item.kind)),
                 .init("nodes", .array(nodes.map { .number($0.rawValue) })), .init("problem", .string(item.text)),
             ])
         }
-        return .object([.init("held", .array(items)), .init("silent", .array(silent.map { .string($0) }))])
+        return .object([
+            .init("held", .array(items)), .init("silent", .array(silent.map { .string($0) })),
+            .init("waiting", waiting.json),
+        ])
     }
 }
