@@ -266,13 +266,14 @@ struct DeliveryTests {
         var acknowledgement: [UInt8] = []
         acknowledgement.put(receiver.store.inboxes[0].acknowledgement)
         #expect(
-            try MessageStore(DeliveryProgress(decoding: progress.encoded[...]), messages: messages[...]).digest
-                == store.digest)
+            try MessageStore(DeliveryProgress(decoding: progress.encoded[...]), messages: messages[...]).digest(
+                at: .standbys)
+                == store.digest(at: .standbys))
 
         func use(_ store: MessageStore) throws {
             var (sender, receiver) = (Sender(store: store), Receiver(store: store))
             sender.send("d", at: 3)
-            _ = (store.digest, store.backlog(of: ActorAddress(kind: "k", id: "a")))
+            _ = (store.digest(at: .standbys), store.backlog(of: ActorAddress(kind: "k", id: "a")))
             _ = DeliveryProgress.gaps(in: [store.progress, progress], after: [progress])
             try sender.run(seconds: 1, to: &receiver)
         }

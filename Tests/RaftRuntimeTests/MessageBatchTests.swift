@@ -89,6 +89,7 @@ struct MessageBatchTests {
             members: [1: address], options: options, logger: lab.logger
         ) { node in
             try await eventually("a leader", limit: Self.patience) { (try? await node.raft.barrier()) != nil }
+            try await eventually("the newest version", limit: Self.patience) { node.status.clusterVersion == .newest }
             var settings = ClusterClient<ActorGroup<Inboxes>>.Options()
             settings.timeout = Self.patience
             try await withClusterClient(
@@ -179,38 +180,55 @@ struct MessageBatchTests {
         }
     }
 
+    private func view(of node: Node) async throws -> AgendaView<ActorGroup<Inboxes>> {
+        try await withCheckedThrowingContinuation { task in
+            node.viewAgenda(timeout: Self.patience) { task.resume(with: $0) }
+        }
+    }
+
+    private func drop(_ name: String, at node: Node) async throws {
+        let view = try await view(of: node)
+        let error = await withCheckedContinuation { task in
+            view.carryOut(.dropMessages(name)) { task.resume(returning: $0) }
+        }
+        #expect(error == nil)
+    }
+
     @Test(
-        "After three traps in a decoder all its messages are kept, until an operator retries or drops them",
-        arguments: [true, false])
-    func keptReplies(drops: Bool) async throws {
+        "After three traps in a decoder its messages wait, and arrive when the hold ends, unless an operator drops them"
+    )
+    func heldMessages() async throws {
         try await leader { node, inbox in
             try await inbox.send(Note(isSlow: false))
             let traps = try #require(node.raft.traps)
-            func keptCount() async throws -> Int { try await node.raft.read { $0.context.messageStore.held.count } }
             for byte: UInt8 in 1...3 { _ = traps.record(message(.returned, [byte]).decodingSubject, at: nil) }
-            #expect(try await deliver([message(.returned, [4])], to: node) == 1)
-            #expect(try await keptCount() == 1)
+            for count: UInt64 in 0..<2 { _ = try await deliver([message(.returned, [4])], after: count, to: node) }
+            try await eventually("the gauge", limit: Self.patience) { node.gauges["parked_messages"] == 2 }
+            let work = try await view(of: node).waitingWork(limit: 1)
+            try #require(work.count == 2 && work.items.map(\.reason) == ["held"])
+            try await drop(work.items[0].id, at: node)
 
-            // As with a corrected build at the leader alone.
             _ = traps.ledger.release(nil)
-            try await eventually("the advice", limit: Self.patience) { node.problem?.contains("retry replies") == true }
-            #expect(try await keptCount() == 1)
+            try await eventually("no message waits", limit: Self.patience) { node.gauges["parked_messages"] == 0 }
+            #expect(try await inbox.read(Returned()) == 1)
+        }
+    }
 
-            let error = try await withCheckedThrowingContinuation { task in
-                node.viewAgenda(timeout: Self.patience) { view in
-                    do {
-                        try view.get().carryOut(drops ? .dropReplies : .retryReplies) { task.resume(returning: $0) }
-                    } catch {
-                        task.resume(throwing: error)
-                    }
-                }
-            }
-            #expect(error == nil)
-            #expect(try await keptCount() == 0)
-            try await eventually("no message waits", limit: Self.patience) {
-                try await node.raft.read { $0.context.messageStore.waitingCount == 0 }
-            }
-            #expect(try await inbox.read(Returned()) == (drops ? 0 : 1))
+    @Test("An actor with too many parked messages refuses its clients until there is room")
+    func fullList() async throws {
+        try await leader { node, inbox in
+            // The actor does not exist, so nobody handles them.
+            let large = message(.returned, Array(repeating: 0, count: 1 << 20))
+            for count: UInt64 in 0..<16 { _ = try await deliver([large], after: count, to: node) }
+            let command = try ActorGroup<Inboxes>.Command(Note(isSlow: false), to: "a")
+            try await eventually("the limit", limit: Self.patience) { node.backlogRefusal(of: command) != nil }
+            let refusal = await #expect(throws: RaftClientError.self) { try await inbox.send(Note(isSlow: false)) }
+            #expect(refusal?.reason == .held)
+            try await node.send(Note(isSlow: false), to: "b")
+
+            try await drop("undelivered", at: node)
+            try await eventually("room", limit: Self.patience) { node.backlogRefusal(of: command) == nil }
+            try await inbox.send(Note(isSlow: false))
         }
     }
 
