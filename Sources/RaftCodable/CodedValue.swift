@@ -65,27 +65,4 @@ package enum CodedValue {
     package static func reason(_ error: any Error) -> String {
         (error as? RaftError)?.message ?? RaftCodable.text(of: error)
     }
-
-    /// Shows an encoded value to an operator. `Data` (in hexadecimal), infinity and NaN become strings.
-    ///
-    /// - Returns: nil if the bytes are no such value.
-    package static func json(of bytes: ArraySlice<UInt8>) -> String? {
-        try? withEnoughStack(for: .command) { json(at: 0, in: try CBORIndex(bytes, maximumDepth: $0)) }
-    }
-
-    private static func json(at place: Int, in index: borrowing CBORIndex) -> String {
-        func members(_ show: (Int) -> String) -> String { index.members(of: place, show).joined(separator: ",") }
-        return switch index.tokens[place] {
-        case .null: "null"
-        case .bool(let value): "\(value)"
-        case .unsigned(let value): "\(value)"
-        case .negative(let value): "\(-1 - Int128(value))"
-        case .float(let value): value.isFinite ? "\(value)" : "\"\(value)\""
-        case .double(let value): value.isFinite ? "\(value)" : "\"\(value)\""
-        case .bytes(let range): "\"0x\(index.bytes[range].map { hexadecimal($0, digits: 2) }.joined())\""
-        case .text(let number, _): JSONText.quoted(index.texts[number])
-        case .list: "[\(members { json(at: $0, in: index) })]"
-        case .map: "{\(members { "\(json(at: $0, in: index)):\(json(at: $0 + 1, in: index))" })}"
-        }
-    }
 }

@@ -61,8 +61,8 @@ final class ForwardedWrites<Machine: StateMachine>: Sendable {
             if let reason = check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
         }
         guard let dataForm else { return try decode() }
-        // In this form, the leader learns whether the command needs the next version.
-        try dataForm.using({ .first }, decode)
+        // In this form, the leader learns whether the command needs the next version. Its sender has checked the current one.
+        try dataForm.using({ .newest }, decode)
     }
 
     private func commandCall(_ done: @escaping Completion) throws(RaftError) -> PendingCall {

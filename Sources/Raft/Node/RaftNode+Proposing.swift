@@ -150,20 +150,28 @@ extension RaftNode {
         if let feature = command.requiredFeature { try handle.admit(feature) }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
-        if settings.environment.dataForm != nil {
-            codingCommands { command.encode(into: &payload) }
-        } else {
-            command.encode(into: &payload)
+        guard settings.environment.dataForm != nil else {
+            try append(command, to: &payload)
+            return payload
         }
+        var refusal: RaftError?
+        codingCommands {
+            do throws(RaftError) { try append(command, to: &payload) } catch { refusal = error }
+        }
+        if let refusal { throw refusal }
+        return payload
+    }
+
+    /// Throws if the command is too large, or cannot be decoded again.
+    @inline(__always)
+    private func append(_ command: Machine.Command, to payload: inout [UInt8]) throws(RaftError) {
+        let front = payload.count
+        command.encode(into: &payload)
         try check(payloadBytes: payload.count)
-        guard !command.isCertainlyDecodable else { return payload }
-        do {
-            let front = options.session == nil ? 0 : SessionRequest.headerSize
-            _ = try Machine.Command(decoding: payload[front...])
-        } catch {
+        guard !command.isCertainlyDecodable else { return }
+        do { _ = try Machine.Command(decoding: payload[front...]) } catch {
             throw RaftError(undecodable: Machine.Command.self, error, byteCount: payload.count)
         }
-        return payload
     }
 
     @inline(__always)

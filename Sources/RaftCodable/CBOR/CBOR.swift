@@ -4,7 +4,8 @@
 /// equal bytes in every process, and any CBOR tool can read them.
 ///
 /// Invariant: every release writes the same bytes for a value, and accepts and refuses the same bytes. Otherwise replicas
-/// diverge during an upgrade. The tests compare the coders with a reference.
+/// diverge during an upgrade. The tests compare the coders with a reference. What only later releases accept needs a cluster
+/// version: see `DataForm`.
 enum CBOR {
     /// What a value is used for.
     enum Use {

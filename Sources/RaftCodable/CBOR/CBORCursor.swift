@@ -2,6 +2,7 @@
 package struct CBORCursor {
     package enum Head: UInt8 {
         case unsigned = 0x00
+        case bytes = 0x40
         case text = 0x60
         case list = 0x80
         case map = 0xA0

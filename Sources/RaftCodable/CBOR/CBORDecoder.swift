@@ -52,12 +52,41 @@ final class CBORDecoder: Decoder {
         let whole = Whole(index, isStrict: isStrict)
         // The suspects refer to the whole, and a value may keep its decoder.
         defer { (whole.isStrict, whole.suspects) = (false, []) }
-        // An unknown field explains best why a newer value cannot be read, for example a new case of an enumeration.
+        let value: Value
         do {
-            let value = try CBORDecoder(whole, whole.index.tokens[0], place: 0, in: nil, at: .unnamed).value(type)
-            if let refusal = whole.refusal { throw refusal }
-            return value
-        } catch { throw whole.refusal ?? error }
+            value = try CBORDecoder(whole, whole.index.tokens[0], place: 0, in: nil, at: .unnamed).value(type)
+        } catch {
+            // An unknown field explains best why a newer value cannot be read, for example a new case of an enumeration.
+            throw whole.refusal ?? error
+        }
+        if !whole.suspects.isEmpty { try checkUnknownKeys(of: value, in: whole) }
+        return value
+    }
+
+    /// Throws unless the value has kept each field that one of its decoders did not know.
+    ///
+    /// A type may try several types for a field, look at a part of it first, or write a computed field. Nothing is lost then,
+    /// which shows when the value is encoded again.
+    @inline(never)
+    private static func checkUnknownKeys(of value: some Decodable, in whole: Whole) throws {
+        guard let first = whole.suspects.first(where: { $0.unknownKeys?.isEmpty == false }),
+            let name = first.unknownKeys?.min()
+        else { return }
+        if let kept = KeptFields(of: value, decodedFrom: whole.index) {
+            for suspect in whole.suspects {
+                suspect.unknownKeys = suspect.unknownKeys?.filter { !kept.contains($0, ofMapAt: suspect.place) }
+            }
+        }
+        if let refusal = whole.refusal { throw refusal }
+        try first.requireAllTypes(for: "the field \"\(name)\", for which one of its decoders has no key,")
+    }
+
+    /// Throws while a release that cannot decode this value may have to.
+    private func requireAllTypes(for subject: @autoclosure () -> String) throws {
+        guard !DataForm.allowsAllTypes else { return }
+        let version = ClusterVersion.allCodableTypes.rawValue
+        let text = "\(subject()) needs cluster version \(version); run `raft cluster version \(version)`"
+        throw DecodingError.dataCorrupted(.init(codingPath: codingPath, debugDescription: text))
     }
 
     // MARK: Values
@@ -136,6 +165,12 @@ final class CBORDecoder: Decoder {
         default: break
         }
         throw mismatch(type)
+    }
+
+    private func wide<Integer: WideInteger>(_ type: Integer.Type) throws -> Integer {
+        let value = try scalar(type)
+        try requireAllTypes(for: "\(type)")
+        return value
     }
 
     private func mismatch(_ type: Any.Type) -> DecodingError {
@@ -248,6 +283,8 @@ final class CBORDecoder: Decoder {
         }
 
         func contains(_ key: Key) -> Bool { decoder.find(key.stringValue) != nil }
+        func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try inner(key).wide(type) }
+        func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 { try inner(key).wide(type) }
         func decodeNil(forKey key: Key) throws -> Bool {
             if case .null = decoder.whole.index.tokens[try place(of: key)] { true } else { false }
         }
@@ -314,6 +351,8 @@ final class CBORDecoder: Decoder {
             advance()
             return true
         }
+        mutating func decode(_ type: Int128.Type) throws -> Int128 { try take { try $0.wide(type) } }
+        mutating func decode(_ type: UInt128.Type) throws -> UInt128 { try take { try $0.wide(type) } }
         mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
             let value = try decoder.member(type, next(), place: place, at: .position(currentIndex))
             advance()
@@ -347,6 +386,8 @@ final class CBORDecoder: Decoder {
         func decode(_ type: UInt16.Type) throws -> UInt16 { try decoder.scalar(type) }
         func decode(_ type: UInt32.Type) throws -> UInt32 { try decoder.scalar(type) }
         func decode(_ type: UInt64.Type) throws -> UInt64 { try decoder.scalar(type) }
+        func decode(_ type: Int128.Type) throws -> Int128 { try decoder.wide(type) }
+        func decode(_ type: UInt128.Type) throws -> UInt128 { try decoder.wide(type) }
         func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try decoder.value(type) }
     }
 }

@@ -34,6 +34,8 @@ struct CBORDraft: ~Copyable {
     private var pieces = UniqueBuffer<UInt8>()
     private var members = UniqueBuffer<Member>()
     private var hasOnlyASCIIKeys = true
+    /// The members by key of each map that was searched, under the member that was its last one then.
+    private var keyIndexes: [Int: [String: Int]]?
 
     // MARK: Containers
 
@@ -64,6 +66,52 @@ struct CBORDraft: ~Copyable {
     }
 
     mutating func set(_ member: Int, to content: Content) { members[member].content = content }
+    func content(of member: Int) -> Content { members[member].content }
+
+    /// Returns the last member of a map with this key. All searches in a map together look at each member once.
+    mutating func member(named name: String, in map: Members) -> Int? {
+        guard map.count > 0 else { return nil }
+        var indexes = keyIndexes.take() ?? [:]
+        var added: [Int] = []
+        var member = map.last
+        while member >= 0, indexes[member] == nil {
+            added.append(member)
+            member = members[member].previous
+        }
+        var index = indexes.removeValue(forKey: member) ?? [:]
+        for member in added.reversed() { index[pieces.text(members[member].key)] = member }
+        indexes[map.last] = index
+        keyIndexes = indexes
+        return index[name]
+    }
+
+    /// Returns the elements of a list in any form, so that more can be added. Other values have none.
+    mutating func elements(of content: Content) -> Members {
+        switch content {
+        case .list(let list): list
+        case .scalar(let range), .scalars(let range): split(range)
+        case .map, .dictionary: Members()
+        }
+    }
+
+    /// Makes members of bytes, or of a list that was written in one piece.
+    private mutating func split(_ range: Range<Int>) -> Members {
+        var bytes: [UInt8] = []
+        pieces.copy(range, to: &bytes)
+        var list = Members()
+        var cursor = CBORCursor(bytes)
+        if (try? cursor.take(.bytes)) != nil {
+            for byte in bytes[cursor.offset...] { add(byte, to: &list, key: nil) }
+            return list
+        }
+        cursor = CBORCursor(bytes)
+        for _ in 0..<((try? cursor.take(.list)) ?? 0) {
+            let start = range.lowerBound + cursor.offset
+            try? cursor.skipValue()
+            add(.scalar(start..<range.lowerBound + cursor.offset), key: 0..<0, to: &list)
+        }
+        return list
+    }
 
     /// Makes a list of the keys, each followed by its value if it has one, in the order of the keys' bytes.
     mutating func sortedList(_ elements: [(key: Content, value: Content?)]) -> Content {

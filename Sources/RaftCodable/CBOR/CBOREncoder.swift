@@ -10,8 +10,14 @@ final class CBOREncoder: Encoder {
         let maximumDepth: Int
         /// NaN is not equal to itself, so a machine that compares it would never find it again.
         let refusesNaN: Bool
+        /// Set if the bytes only serve to write JSON.
+        let json: JSONWriter?
 
-        init(maximumDepth: Int, refusesNaN: Bool) { (self.maximumDepth, self.refusesNaN) = (maximumDepth, refusesNaN) }
+        init(maximumDepth: Int, refusesNaN: Bool, json: JSONWriter?) {
+            self.maximumDepth = maximumDepth
+            self.refusesNaN = refusesNaN
+            self.json = json
+        }
     }
 
     let whole: Whole
@@ -23,9 +29,15 @@ final class CBOREncoder: Encoder {
     /// each change, until the `encode(to:)` of the owner returns.
     private let home: (member: Int, owner: CBOREncoder)?
     private var isFinished = false
-    private var content = Content.empty
-    /// False for a single value. If that is a list or a map, a container replaces it instead of adding to it.
+    private var ownContent = Content.empty
+    /// False for a single value, to which earlier containers add nothing.
     private var hasContainer = false
+
+    /// A type may ask for the container of one key several times, so several encoders may have the same home.
+    @inline(__always)
+    private var content: Content {
+        if let home, !home.owner.isFinished { whole.draft.content(of: home.member) } else { ownContent }
+    }
 
     var codingPath: [any CodingKey] { sequence(first: self) { $0.outer }.compactMap { $0.step.key }.reversed() }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
@@ -41,8 +53,11 @@ final class CBOREncoder: Encoder {
     /// Appends the bytes of a value, or nothing if it throws.
     ///
     /// - Throws: ``CBOR/TooDeep`` for a value that the decoder would refuse with the same maximum depth.
-    static func encode(_ value: some Encodable, into bytes: inout [UInt8], refusesNaN: Bool, maximumDepth: Int) throws {
-        let whole = Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN)
+    static func encode(
+        _ value: some Encodable, into bytes: inout [UInt8], refusesNaN: Bool, maximumDepth: Int,
+        for json: JSONWriter? = nil
+    ) throws {
+        let whole = Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json)
         let content = try whole.content(of: value, in: nil, at: .unnamed, depth: 0)
         try whole.draft.write(content, into: &bytes, maximumDepth: maximumDepth)
     }
@@ -56,7 +71,8 @@ final class CBOREncoder: Encoder {
 
     @inline(__always)
     private func replace(with new: Content, isContainer: Bool = false) {
-        (content, hasContainer) = (new, isContainer)
+        ownContent = new
+        hasContainer = isContainer
         if let home, !home.owner.isFinished { whole.draft.set(home.member, to: new) }
     }
 
@@ -106,6 +122,19 @@ final class CBOREncoder: Encoder {
         CBOREncoder(whole, in: self, at: step, depth: depth + 1, member: addMember(key))
     }
 
+    /// Returns an encoder that adds to what a key already has, as the containers of Foundation's `JSONEncoder` do.
+    private func continuing(_ key: some CodingKey) -> CBOREncoder {
+        let name = key.stringValue
+        guard hasContainer, case .map(let map) = content, let member = whole.draft.member(named: name, in: map) else {
+            return nested(name, at: .key(key))
+        }
+        return CBOREncoder(whole, in: self, at: .key(key), depth: depth + 1, member: member)
+    }
+
+    private func put(wide value: some WideInteger) {
+        if let json = whole.json { put(json.text(forNumber: value.description)) } else { put(value) }
+    }
+
     private func put(_ value: some CBORScalar) { replace(with: whole.draft.scalar(value)) }
 
     private func put(number: some CBORScalar & FloatingPoint) throws {
@@ -120,12 +149,16 @@ final class CBOREncoder: Encoder {
     // MARK: Containers
 
     func container<Key: CodingKey>(keyedBy _: Key.Type) -> KeyedEncodingContainer<Key> {
-        if hasContainer, case .map = content {} else { replace(with: .empty, isContainer: true) }
+        switch content {
+        case .map(let members), .dictionary(let members): replace(with: .map(members), isContainer: true)
+        default: replace(with: .empty, isContainer: true)
+        }
         return KeyedEncodingContainer(Keyed(encoder: self))
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
-        if hasContainer, case .list = content {} else { replace(with: .list(.init()), isContainer: true) }
+        let earlier = content
+        replace(with: .list(whole.draft.elements(of: earlier)), isContainer: true)
         return Unkeyed(encoder: self)
     }
 
@@ -138,6 +171,8 @@ final class CBOREncoder: Encoder {
         private func nested(_ key: some CodingKey) -> CBOREncoder { encoder.nested(key.stringValue, at: .key(key)) }
 
         func encodeNil(forKey key: Key) { encoder.addNull(key.stringValue) }
+        func encode(_ value: Int128, forKey key: Key) throws { try encoder.add(value, key.stringValue, at: .key(key)) }
+        func encode(_ value: UInt128, forKey key: Key) throws { try encoder.add(value, key.stringValue, at: .key(key)) }
         // Inlined into the protocol's method for each scalar, which then tests no types.
         @inline(__always)
         func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
@@ -145,8 +180,10 @@ final class CBOREncoder: Encoder {
         }
         func nestedContainer<Nested: CodingKey>(
             keyedBy type: Nested.Type, forKey key: Key
-        ) -> KeyedEncodingContainer<Nested> { nested(key).container(keyedBy: type) }
-        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { nested(key).unkeyedContainer() }
+        ) -> KeyedEncodingContainer<Nested> { encoder.continuing(key).container(keyedBy: type) }
+        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
+            encoder.continuing(key).unkeyedContainer()
+        }
         func superEncoder() -> any Encoder { nested(SuperKey()) }
         func superEncoder(forKey key: Key) -> any Encoder { nested(key) }
     }
@@ -161,6 +198,8 @@ final class CBOREncoder: Encoder {
         private func nested() -> CBOREncoder { encoder.nested(nil, at: .position(count)) }
 
         func encodeNil() { encoder.addNull(nil) }
+        func encode(_ value: Int128) throws { try encoder.add(value, nil, at: .unnamed) }
+        func encode(_ value: UInt128) throws { try encoder.add(value, nil, at: .unnamed) }
         func encode<Value: Encodable>(_ value: Value) throws {
             let position = count
             try encoder.add(value, nil, at: .position(position))
@@ -191,6 +230,8 @@ final class CBOREncoder: Encoder {
         func encode(_ value: UInt16) { encoder.put(value) }
         func encode(_ value: UInt32) { encoder.put(value) }
         func encode(_ value: UInt64) { encoder.put(value) }
+        func encode(_ value: Int128) { encoder.put(wide: value) }
+        func encode(_ value: UInt128) { encoder.put(wide: value) }
         func encode<Value: Encodable>(_ value: Value) throws {
             encoder.replace(with: try encoder.whole.content(of: value, in: encoder, at: .unnamed, depth: encoder.depth))
         }
@@ -200,6 +241,7 @@ final class CBOREncoder: Encoder {
     fileprivate static func content<Value: Encodable>(
         of value: Value, _ whole: Whole, in outer: CBOREncoder?, at step: consuming CodingStep, depth: Int
     ) throws -> Content {
+        if let text = whole.json?.readableText(for: value) { return whole.draft.scalar(text) }
         let encoder = CBOREncoder(whole, in: outer, at: step, depth: depth)
         let form = TypeForm(of: Value.self)
         if form != .own, let content = try encoder.content(of: value, in: form) { return content }

@@ -28,7 +28,7 @@ struct CBORIndex: ~Copyable {
     private(set) var tokens = UniqueBuffer<Token>()
     private(set) var texts = UniqueBuffer<String>()
     private var offset: Int
-    private var maximumDepth: Int
+    private(set) var maximumDepth: Int
 
     /// - Throws: ``CBOR/Malformed`` unless the bytes are exactly one value, and ``CBOR/TooDeep``.
     init(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws {

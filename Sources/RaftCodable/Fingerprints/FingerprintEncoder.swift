@@ -38,6 +38,8 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
     }
 
     func encodeNil() { field.sum &+= Fingerprinter.mix(place, 0x6E69_6C6E_696C_6E69) }
+    func encode(_ value: Int128) { add(UInt64(truncatingIfNeeded: value)) }
+    func encode(_ value: UInt128) { add(UInt64(truncatingIfNeeded: value)) }
 
     func encode<Value: Encodable>(_ value: Value) throws {
         guard field.depth <= Self.maximumDepth else { return }
@@ -142,6 +144,8 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         }
 
         func encodeNil(forKey key: Key) { take(key).encodeNil() }
+        func encode(_ value: Int128, forKey key: Key) { take(key).encode(value) }
+        func encode(_ value: UInt128, forKey key: Key) { take(key).encode(value) }
         func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
             var inner = take(key)
             inner.isOrdered = encoder.shape.properties[key.stringValue] == Value.self
@@ -172,6 +176,8 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         func encodeIfPresent(_ value: UInt16?, forKey key: Key) throws { try encode(value, forKey: key) }
         func encodeIfPresent(_ value: UInt32?, forKey key: Key) throws { try encode(value, forKey: key) }
         func encodeIfPresent(_ value: UInt64?, forKey key: Key) throws { try encode(value, forKey: key) }
+        func encodeIfPresent(_ value: Int128?, forKey key: Key) throws { try encode(value, forKey: key) }
+        func encodeIfPresent(_ value: UInt128?, forKey key: Key) throws { try encode(value, forKey: key) }
     }
 
     /// Ignores the order, because a type with its own coding may write the elements of a set.
@@ -187,6 +193,8 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         }
 
         mutating func encodeNil() { take().encodeNil() }
+        mutating func encode(_ value: Int128) { take().encode(value) }
+        mutating func encode(_ value: UInt128) { take().encode(value) }
         mutating func encode<Value: Encodable>(_ value: Value) throws { try take().encode(value) }
         mutating func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type) -> KeyedEncodingContainer<Nested> {
             take().container(keyedBy: type)
@@ -202,6 +210,7 @@ private protocol SampledCollection {
 
 extension Array: SampledCollection where Element: Encodable {
     fileprivate func sample(into encoder: FingerprintEncoder) throws {
+        encoder.field.isOrdered = encoder.isOrdered && encoder.field.isOrdered != false
         if Element.self == UInt8.self, let bytes = self as? [UInt8] {
             return try encoder.add(bytes: encoder.isOrdered || count > 256 ? bytes : bytes.sorted())
         }

@@ -19,6 +19,8 @@ package final class Fingerprinter {
     final class Field {
         var sum: UInt64 = 0
         var children: [String: Field] = [:]
+        /// Whether the order of the elements counts; nil unless it is an array.
+        var isOrdered: Bool?
         let depth: Int
         init(depth: Int) { self.depth = depth }
     }
@@ -52,6 +54,9 @@ package final class Fingerprinter {
 
     private func collect(_ field: Field, _ path: String) {
         fields[path, default: 0] &+= field.sum
+        if let isOrdered = field.isOrdered {
+            fields[path + (isOrdered ? StateFingerprint.orderedSuffix : StateFingerprint.unorderedSuffix)] = 0
+        }
         for (key, child) in field.children where key != Self.scratch {
             collect(child, path.isEmpty || key == "[]" ? path + key : "\(path).\(key)")
         }

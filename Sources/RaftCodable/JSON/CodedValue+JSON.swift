@@ -1,66 +1,101 @@
 package import Raft
 
 extension CodedValue {
-    /// Decodes JSON. A field that the type does not have is an error, because it may be a mistyped optional one.
+    /// Decodes JSON of either style. A field that the type does not have is an error, because it may be a mistyped optional one.
+    ///
+    /// - Throws: an error with a `jsonFault`.
     package static func value<Value: Decodable>(_ type: Value.Type, fromJSON json: String) throws(RaftError) -> Value {
         do {
-            return try withEnoughStack(for: .command) { depth in
-                let node = try JSONNode.parse(json, maximumDepth: depth)
-                let result = Result { try JSONNodeDecoder(node: node, target: type).value(type) }
-                let unknown = node.firstUnknownField
-                switch result {
-                case .success(let value):
-                    guard let (path, asked) = unknown else { return value }
-                    let expected = asked.isEmpty ? "no fields" : "only \(Set(asked).sorted().joined(separator: ", "))"
-                    throw JSONNode.Malformed(description: "\(path): no such field; expected \(expected)")
-                case .failure(let error):
-                    let more = unknown.map { "; \($0.path): no such field or case" } ?? ""
-                    throw JSONNode.Malformed(description: explanation(of: error) + more)
-                }
-            }
+            return try withEnoughStack(for: .command) { try value(type, from: JSONNode.parse(json, maximumDepth: $0)) }
         } catch {
-            throw RaftError(.invalidConfiguration, MemberText.escaped(reason(error).cut(toBytes: 1000)))
+            let fault = error as? JSONFault ?? JSONFault(reason: reason(error))
+            throw RaftError(
+                .invalidConfiguration, MemberText.escaped(fault.description.cut(toBytes: 1000)), cause: fault)
         }
     }
 
-    /// Returns a value as one line of JSON, in the form of ``json(of:)``.
-    package static func json(_ value: some Encodable, maximumBytes: Int = .max) throws(RaftError) -> String {
-        let bytes: [UInt8]
-        do { bytes = try message(value) } catch { throw RaftError(.invalidConfiguration, reason(error)) }
+    /// Returns a value as one line of JSON.
+    package static func json(_ value: some Encodable, style: JSONStyle = .coded, maximumBytes: Int = .max)
+        throws(RaftError) -> String
+    {
+        let writer = JSONWriter(style)
+        var bytes: [UInt8] = []
+        do {
+            try DataForm.$allowsBytes.withValue(.always) {
+                try withEnoughStack(for: .output) {
+                    try CBOREncoder.encode(value, into: &bytes, refusesNaN: false, maximumDepth: $0, for: writer)
+                }
+            }
+        } catch { throw RaftError(.invalidConfiguration, reason(error)) }
         let tooLarge = RaftError(.tooLarge, "it has more than \(maximumBytes) bytes")
         guard bytes.count <= maximumBytes else { throw tooLarge }
-        guard let json = json(of: bytes[...]) else {
+        guard let json = writer.json(of: bytes[...]) else {
             throw RaftError(.tooLarge, "it has more than \(CBOR.usualDepth) levels")
         }
         guard json.utf8.count <= maximumBytes else { throw tooLarge }
         return json
     }
 
-    /// Rewords what the synthesized decoder of an enum says.
-    private static func explanation(of error: any Error) -> String {
-        guard case DecodingError.typeMismatch(let type, let context) = error,
-            context.debugDescription.hasPrefix("Invalid number of keys")
-        else { return reason(error) }
-        let text = "expected an object with one case of \(type)"
-        return reason(DecodingError.dataCorrupted(.init(codingPath: context.codingPath, debugDescription: text)))
+    /// Shows an encoded value to an operator. `Data` (in hexadecimal), infinity and NaN become strings.
+    ///
+    /// - Returns: nil if the bytes are no such value.
+    package static func json(of bytes: ArraySlice<UInt8>) -> String? { JSONWriter(.coded).json(of: bytes) }
+
+    private static func value<Value: Decodable>(_ type: Value.Type, from root: JSONNode) throws -> Value {
+        let value: Value
+        do { value = try JSONNodeDecoder(node: root, target: type).value(type) } catch {
+            var fault = fault(for: error, in: root)
+            if let unknown = root.firstUnknownField {
+                fault.reason += "; \(JSONFault(path: unknown.path, reason: "no such field or case"))"
+            }
+            throw fault
+        }
+        if let unknown = root.firstUnknownField { throw unknown }
+        return value
+    }
+
+    private static func fault(for error: any Error, in root: JSONNode) -> JSONFault {
+        switch error {
+        // The synthesized decoder of an enum says this.
+        case DecodingError.typeMismatch(let type, let context)
+        where context.debugDescription.hasPrefix("Invalid number of keys"):
+            JSONFault(
+                path: context.codingPath.map(JSONFault.Step.init), reason: "expected an object with one case of \(type)"
+            )
+        case DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context),
+            DecodingError.keyNotFound(_, let context), DecodingError.dataCorrupted(let context):
+            JSONFault(path: context.codingPath.map(JSONFault.Step.init), reason: context.debugDescription)
+        default: JSONFault(path: root.pathOfOwnError ?? [], reason: reason(error))
+        }
     }
 }
 
 extension JSONNode {
-    /// With the fields that its object was asked for.
-    fileprivate var firstUnknownField: (path: String, asked: [String])? {
-        if let name = unknownFields?.min() { return (name, askedFields) }
+    private var children: [(step: JSONFault.Step, node: JSONNode)] {
         switch content {
-        case .object(let fields):
-            for (name, node) in fields.sorted(by: { $0.key < $1.key }) {
-                if let (path, asked) = node.firstUnknownField { return ("\(name).\(path)", asked) }
-            }
-        case .list(let elements):
-            for (position, node) in elements.enumerated() {
-                if let (path, asked) = node.firstUnknownField { return ("\(position).\(path)", asked) }
-            }
-        default: break
+        case .object(let fields): fields.sorted { $0.key < $1.key }.map { (.field($0.key), $0.value) }
+        case .list(let elements): elements.enumerated().map { (.position($0.offset), $0.element) }
+        default: []
+        }
+    }
+
+    fileprivate var firstUnknownField: JSONFault? {
+        if let name = unknownFields?.min() {
+            let expected =
+                askedFields.isEmpty ? "no fields" : "only \(Set(askedFields).sorted().joined(separator: ", "))"
+            return JSONFault(path: [.field(name)], reason: "no such field; expected \(expected)")
+        }
+        for (step, node) in children {
+            if let inner = node.firstUnknownField { return JSONFault(path: [step] + inner.path, reason: inner.reason) }
         }
         return nil
+    }
+
+    /// The way to the innermost value whose type has thrown an error of its own.
+    fileprivate var pathOfOwnError: [JSONFault.Step]? {
+        for (step, node) in children {
+            if let inner = node.pathOfOwnError { return [step] + inner }
+        }
+        return hasOwnError ? [] : nil
     }
 }

@@ -12,13 +12,14 @@ final class JSONNode {
         case object([String: JSONNode])
     }
 
-    struct Malformed: Error, CustomStringConvertible {
-        let description: String
-    }
+    /// The strings that stand for the numbers which JSON lacks.
+    static let nonFiniteNumbers = ["inf", "-inf", "nan"]
 
     let content: Content
     /// Whether a type has asked for a container of it.
     var isRead = false
+    /// Whether the last type that has read it has thrown an error without a path.
+    var hasOwnError = false
     /// The fields that no type has known; nil until one has read the object.
     var unknownFields: Set<String>?
     /// The fields that were asked for, if there are unknown ones.
@@ -26,10 +27,10 @@ final class JSONNode {
 
     init(_ content: Content) { self.content = content }
 
-    /// - Throws: ``Malformed`` unless the text is exactly one value, and ``CBOR/TooDeep``.
+    /// - Throws: ``JSONFault`` unless the text is exactly one value, and ``CBOR/TooDeep``.
     static func parse(_ text: String, maximumDepth: Int) throws -> JSONNode {
         var parser = Parser(scanner: JSONScanner(Array(text.utf8)[...], isStrict: true), maximumDepth: maximumDepth)
-        let node = try parser.value(depth: 0)
+        let node = try parser.value()
         guard parser.scanner.peek() == nil else { throw parser.expected("the end") }
         return node
     }
@@ -38,15 +39,23 @@ final class JSONNode {
 private struct Parser {
     var scanner: JSONScanner
     let maximumDepth: Int
+    /// The way to the value that is being parsed.
+    var path: [JSONFault.Step] = []
 
-    func expected(_ what: String) -> JSONNode.Malformed {
-        JSONNode.Malformed(description: "this is not JSON: expected \(what) after \(scanner.offset) bytes")
+    func expected(_ what: String) -> JSONFault {
+        JSONFault(reason: "this is not JSON: expected \(what) after \(scanner.offset) bytes")
     }
 
-    mutating func value(depth: Int) throws -> JSONNode {
-        guard depth < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
-        if scanner.take("{") { return try object(depth: depth) }
-        if scanner.take("[") { return try list(depth: depth) }
+    private mutating func value(at step: JSONFault.Step) throws -> JSONNode {
+        path.append(step)
+        defer { path.removeLast() }
+        return try value()
+    }
+
+    mutating func value() throws -> JSONNode {
+        guard path.count < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
+        if scanner.take("{") { return try object() }
+        if scanner.take("[") { return try list() }
         if scanner.take("null") { return JSONNode(.null) }
         if scanner.take("true") { return JSONNode(.bool(true)) }
         if scanner.take("false") { return JSONNode(.bool(false)) }
@@ -57,25 +66,25 @@ private struct Parser {
         return JSONNode(.number(number))
     }
 
-    private mutating func object(depth: Int) throws -> JSONNode {
+    private mutating func object() throws -> JSONNode {
         var fields: [String: JSONNode] = [:]
         while !scanner.take("}") {
             guard fields.isEmpty || scanner.take(",") else { throw expected("a comma or }") }
             guard let name = try string() else { throw expected("the name of a field in double quotes") }
             guard scanner.take(":") else { throw expected("a colon") }
             // A proxy that has checked the text may have read the other one.
-            guard fields.updateValue(try value(depth: depth + 1), forKey: name) == nil else {
-                throw JSONNode.Malformed(description: "\(name): expected this field once, found it twice")
+            guard fields.updateValue(try value(at: .field(name)), forKey: name) == nil else {
+                throw JSONFault(path: path + [.field(name)], reason: "expected this field once, found it twice")
             }
         }
         return JSONNode(.object(fields))
     }
 
-    private mutating func list(depth: Int) throws -> JSONNode {
+    private mutating func list() throws -> JSONNode {
         var elements: [JSONNode] = []
         while !scanner.take("]") {
             guard elements.isEmpty || scanner.take(",") else { throw expected("a comma or ]") }
-            elements.append(try value(depth: depth + 1))
+            elements.append(try value(at: .position(elements.count)))
         }
         return JSONNode(.list(elements))
     }

@@ -1,6 +1,6 @@
 /// Decodes JSON that a person or another program has written. Its errors say what was expected, and what was found.
 ///
-/// It reads the forms that ``CodedValue/json(of:)`` writes, so a reply can be sent back.
+/// It reads both styles of ``JSONWriter``, so a reply can be sent back.
 struct JSONNodeDecoder: Decoder {
     let node: JSONNode
     var codingPath: [any CodingKey] = []
@@ -20,9 +20,21 @@ struct JSONNodeDecoder: Decoder {
         if type == Double.self { return exactCast(try number(Double.self)) }
         if type == Float.self { return exactCast(try number(Float.self)) }
         if let whole = type as? any FixedWidthInteger.Type { return try integer(whole) }
+        guard let readable = ReadableType(type) else { return try own(type) }
+        guard let coded = readable.codedForm(of: node) else { throw mismatch(readable.expectation) }
+        return try JSONNodeDecoder(node: coded, codingPath: codingPath, target: type).own(type)
+    }
+
+    /// Decodes a value by its own conformance.
+    private func own<Value: Decodable>(_ type: Value.Type) throws -> Value {
         // A wrapper, such as an optional, has read the same node.
         node.isRead = false
-        let value = try Value(from: JSONNodeDecoder(node: node, codingPath: codingPath, target: type))
+        let value: Value
+        do { value = try Value(from: JSONNodeDecoder(node: node, codingPath: codingPath, target: type)) } catch {
+            node.hasOwnError = !(error is DecodingError)
+            throw error
+        }
+        node.hasOwnError = false
         // A type without properties never looks at the value.
         if !node.isRead {
             guard case .object(let fields) = node.content else { throw mismatch("an object for \(type)") }
@@ -40,7 +52,7 @@ struct JSONNodeDecoder: Decoder {
     }
 
     private func number<Number: BinaryFloatingPoint & LosslessStringConvertible>(_ type: Number.Type) throws -> Number {
-        if case .string(let text) = node.content, ["inf", "-inf", "nan"].contains(text), let value = Number(text) {
+        if case .string(let text) = node.content, JSONNode.nonFiniteNumbers.contains(text), let value = Number(text) {
             return value
         }
         guard case .number(let text) = node.content else { throw mismatch(Self.form(of: type)) }
@@ -136,6 +148,10 @@ struct JSONNodeDecoder: Decoder {
 
         func contains(_ key: Key) -> Bool { find(key) != nil }
         func decodeNil(forKey key: Key) throws -> Bool { try inner(key, "a value").node.isNull }
+        func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try inner(key, "an integer").value(type) }
+        func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 {
+            try inner(key, "an integer").value(type)
+        }
         func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
             try inner(key, JSONNodeDecoder.form(of: type)).value(type)
         }
@@ -180,6 +196,8 @@ struct JSONNodeDecoder: Decoder {
             currentIndex += 1
             return true
         }
+        mutating func decode(_ type: Int128.Type) throws -> Int128 { try take("an integer") { try $0.value(type) } }
+        mutating func decode(_ type: UInt128.Type) throws -> UInt128 { try take("an integer") { try $0.value(type) } }
         mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
             try take(JSONNodeDecoder.form(of: type)) { try $0.value(type) }
         }
@@ -197,6 +215,8 @@ struct JSONNodeDecoder: Decoder {
         var codingPath: [any CodingKey] { decoder.codingPath }
 
         func decodeNil() -> Bool { decoder.node.isNull }
+        func decode(_ type: Int128.Type) throws -> Int128 { try decoder.value(type) }
+        func decode(_ type: UInt128.Type) throws -> UInt128 { try decoder.value(type) }
         func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try decoder.value(type) }
     }
 }

@@ -53,6 +53,14 @@ package struct CodedDigest: Sendable {
         descend(root, "")
     }
 
+    /// Returns a digest that also ignores the order of a set that gets its encoder from an enum, or through several wrappers.
+    /// That of a state does not, because it is compared with those of earlier releases.
+    package static func value(ofMessage message: some Encodable) throws -> UInt64 {
+        let walk = DigestWalk(keepsParts: false) { _ in true }
+        walk.expectsNestedWrappers = true
+        return try walk.part(of: message, depth: 0).digest
+    }
+
     /// The path of the first field that differs, such as `.orders[3].id`, and its two values. Nil if there is none.
     package func firstDifference(from other: CodedDigest) -> (path: String, own: String, other: String)? {
         guard value != other.value else { return nil }

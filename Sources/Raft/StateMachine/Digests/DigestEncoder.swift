@@ -26,7 +26,8 @@ final class DigestEncoder: Encoder {
         self.walk = walk
         self.shape = shape
         self.depth = depth
-        self.ignoresOrder = ignoresOrder || shape.isUnordered || shape.orderedProperties != nil
+        let mayBeWrapper = walk.expectsNestedWrappers && shape.mayWrapUnordered
+        self.ignoresOrder = ignoresOrder || mayBeWrapper || shape.isUnordered || shape.orderedProperties != nil
     }
 
     /// The keys that a value encodes, without a look at what is below them. Nil if it has no keys.
@@ -95,6 +96,12 @@ final class DigestEncoder: Encoder {
         var codingPath: [any CodingKey] { [] }
 
         func encodeNil(forKey key: Key) {}
+        func encode(_ value: Int128, forKey key: Key) throws {
+            try encoder.add(value: value, at: .field(key.stringValue))
+        }
+        func encode(_ value: UInt128, forKey key: Key) throws {
+            try encoder.add(value: value, at: .field(key.stringValue))
+        }
         func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
             try encoder.add(value: value, at: .field(key.stringValue))
         }
@@ -114,6 +121,8 @@ final class DigestEncoder: Encoder {
         var count: Int { encoder.count }
 
         func encodeNil() { encoder.add(DigestWalk.null, at: encoder.nextPosition()) }
+        func encode(_ value: Int128) throws { try encoder.add(value: value, at: encoder.nextPosition()) }
+        func encode(_ value: UInt128) throws { try encoder.add(value: value, at: encoder.nextPosition()) }
         func encode<Value: Encodable>(_ value: Value) throws {
             try encoder.add(value: value, at: encoder.nextPosition())
         }
@@ -148,6 +157,8 @@ final class DigestEncoder: Encoder {
         func encode(_ value: UInt16) { encoder.single = walk.part(integer: value) }
         func encode(_ value: UInt32) { encoder.single = walk.part(integer: value) }
         func encode(_ value: UInt64) { encoder.single = walk.part(integer: value) }
+        func encode(_ value: Int128) throws { encoder.single = try walk.part(wide: value) }
+        func encode(_ value: UInt128) throws { encoder.single = try walk.part(wide: value) }
         func encode<Value: Encodable>(_ value: Value) throws {
             encoder.single = try walk.part(of: value, depth: encoder.depth, ignoresOrder: encoder.ignoresOrder)
         }

@@ -7,6 +7,8 @@ final class DigestWalk {
     static var null: Part { Part(digest: 0, text: "nil") }
 
     let keepsParts: Bool
+    /// See ``CodedDigest/value(ofMessage:)``.
+    var expectsNestedWrappers = false
     private let allows: (Int) -> Bool
     private(set) var cost = 0
     private(set) var isRefused = false
@@ -60,6 +62,12 @@ final class DigestWalk {
     func part(integer: some BinaryInteger) -> Part { leaf(2, UInt64(truncatingIfNeeded: integer), "\(integer)") }
     /// A snapshot keeps only one kind of NaN.
     func part(number: Double) -> Part { leaf(3, (number.isNaN ? .nan : number).bitPattern, "\(number)") }
+
+    /// A number keeps its digest when a program widens its type to 128 bits.
+    func part(wide value: some BinaryInteger) throws -> Part {
+        let isNarrow = Int64(exactly: value) != nil || UInt64(exactly: value) != nil
+        return isNarrow ? part(integer: value) : try part(text: value.description)
+    }
 
     func part(text: String) throws -> Part {
         try spend(text.utf8.count / 256)

@@ -11,6 +11,8 @@ package final class TypeShape: Sendable {
     let isUnordered: Bool
     /// If a property is such a collection: the names of the others.
     let orderedProperties: Set<String>?
+    /// Whether it has such a collection at any depth, and is itself neither an optional nor a collection.
+    let mayWrapUnordered: Bool
 
     private static let known = Locked<[ObjectIdentifier: TypeShape]>([:])
     /// A generic type can contain ever new ones.
@@ -48,8 +50,10 @@ package final class TypeShape: Sendable {
         var (waiting, seen) = ([root], Set<ObjectIdentifier>())
         var (signature, holdsObjects) = (UInt64(0), false)
         var orderSignature: UInt64 = 0
+        var holdsUnordered = false
         while seen.count < Self.maximumTypeCount, let type = waiting.popLast() {
             guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
+            holdsUnordered = holdsUnordered || Self.isUnordered(type)
             if [.object, .existential, .constrainedExistential].contains(TypeField.Kind(of: type)) {
                 holdsObjects = true
                 guard type is any Encodable.Type else { continue }
@@ -65,6 +69,7 @@ package final class TypeShape: Sendable {
         self.orderSignature = orderSignature
         self.holdsObjects = holdsObjects || !waiting.isEmpty
         isUnordered = Self.isUnordered(root)
+        mayWrapUnordered = holdsUnordered && TypeField.Kind(of: root) != .optional && !(root is any Collection.Type)
         let properties = [.structure, .object].contains(TypeField.Kind(of: root)) ? TypeField.all(of: root) : []
         let ordered = properties.filter { !Self.isUnordered($0.type) }
         orderedProperties = ordered.count == properties.count ? nil : Set(ordered.map(\.name))

@@ -26,7 +26,8 @@ extension LeaderRules {
         if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
-        if let wanted = state.settings.environment.wantedVersion, wanted > policy.version,
+        if let wanted = state.settings.environment.wantedVersion ?? state.settings.environment.dataForm?.wantedVersion,
+            wanted > policy.version,
             wanted <= common.cluster,
             state.settings.environment.share?.host(below: wanted) == nil
         {

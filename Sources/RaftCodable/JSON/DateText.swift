@@ -1,0 +1,104 @@
+/// A `Date` in the form of RFC 3339, such as `2027-01-31T09:30:00.250Z`. A `Date` codes itself as seconds since 2001.
+enum DateText {
+    private static let secondsPerDay = 86_400
+
+    /// Returns the time in UTC, with as many digits as it takes to read the same value back. Nil if nanoseconds do not
+    /// suffice, or the year is not from 1 to 9999.
+    static func text(ofSeconds seconds: Double) -> String? {
+        let firstDay = days(before: 1)
+        let range = Double(firstDay * secondsPerDay)..<Double(days(before: 10_000) * secondsPerDay)
+        guard range.contains(seconds) else { return nil }
+        let whole = seconds.rounded(.down)
+        let (dayCount, time) = (Int(whole) - firstDay * secondsPerDay).quotientAndRemainder(dividingBy: secondsPerDay)
+        let clock = [time / 3600, time / 60 % 60, time % 60].map { $0.padded(toDigits: 2) }.joined(separator: ":")
+        let start = "\(date(ofDay: firstDay + dayCount))T\(clock)"
+        if seconds == whole { return start + "Z" }
+        for (digitCount, scale) in [(3, 1e3), (6, 1e6), (9, 1e9)] {
+            let text = "\(start).\(Int(((seconds - whole) * scale).rounded()).padded(toDigits: digitCount))Z"
+            if Self.seconds(in: text) == seconds { return text }
+        }
+        return nil
+    }
+
+    /// Nil unless the text is a valid time that ends with `Z` or an offset. A local time would differ from host to host.
+    static func seconds(in text: String) -> Double? {
+        var reader = Reader(rest: text[...])
+        guard let year = reader.number(1...9999, digitCount: 4), reader.take("-"),
+            let month = reader.number(1...12), reader.take("-"),
+            let day = reader.number(1...monthLengths(in: year)[month - 1]), reader.take("Tt "),
+            let time = reader.hoursAndMinutes(), reader.take(":"), let second = reader.number(0...59),
+            let fraction = reader.fraction(), let offset = reader.offset(), reader.rest.isEmpty
+        else { return nil }
+        let daysOfEarlierMonths = monthLengths(in: year).prefix(month - 1).reduce(0, +)
+        let dayNumber = days(before: year) + daysOfEarlierMonths + day - 1
+        return Double(dayNumber * secondsPerDay + time + second - offset) + fraction
+    }
+
+    // MARK: The Gregorian calendar
+
+    /// The days from the start of 2001 to the start of a year.
+    private static func days(before year: Int) -> Int {
+        func days(inYears count: Int) -> Int {
+            let leapDayCount: Int = count / 4 - count / 100 + count / 400
+            return 365 * count + leapDayCount
+        }
+        return days(inYears: year - 1) - days(inYears: 2000)
+    }
+
+    private static func monthLengths(in year: Int) -> [Int] {
+        let isLeapYear = days(before: year + 1) - days(before: year) == 366
+        return [31, isLeapYear ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
+    }
+
+    private static func date(ofDay number: Int) -> String {
+        var year = 1 + (number - days(before: 1)) / 366
+        while days(before: year + 1) <= number { year += 1 }
+        var day = number - days(before: year) + 1
+        var month = 1
+        for length in monthLengths(in: year) {
+            if day <= length { break }
+            day -= length
+            month += 1
+        }
+        return "\(year.padded(toDigits: 4))-\(month.padded(toDigits: 2))-\(day.padded(toDigits: 2))"
+    }
+
+    /// Takes the parts of a time from the front of a text. Spans are returned in seconds.
+    private struct Reader {
+        var rest: Substring
+
+        /// Takes any one of the characters.
+        mutating func take(_ characters: String) -> Bool {
+            guard let first = rest.first, characters.contains(first) else { return false }
+            rest.removeFirst()
+            return true
+        }
+
+        mutating func number(_ range: ClosedRange<Int>, digitCount: Int = 2) -> Int? {
+            let digits = rest.prefix(digitCount)
+            guard digits.count == digitCount, digits.isDigits, let value = Int(digits), range.contains(value) else {
+                return nil
+            }
+            rest.removeFirst(digitCount)
+            return value
+        }
+
+        mutating func hoursAndMinutes() -> Int? {
+            guard let hours = number(0...23), take(":"), let minutes = number(0...59) else { return nil }
+            return 3600 * hours + 60 * minutes
+        }
+
+        mutating func fraction() -> Double? {
+            guard take(".") else { return 0 }
+            let digits = rest.prefix(while: \.isNumber)
+            rest = rest[digits.endIndex...]
+            return digits.isDigits ? Double("0.\(digits)") : nil
+        }
+
+        mutating func offset() -> Int? {
+            if take("Zz") { return 0 }
+            if take("+") { return hoursAndMinutes() }
+            return take("-") ? hoursAndMinutes().map { -$0 } : nil
+        }
+    }
+}
