@@ -41,6 +41,23 @@ struct FingerprintTests {
         #expect(differences(old, new) == [] && differences(new, old) == [] && differences(Order(), LaterOrder()) == [])
     }
 
+    @Test("An array whose property is renamed, and keeps its key, is no difference")
+    func renamedArray() {
+        struct Old: Encodable {
+            var orders = [Order(), Order(price: 2)]
+            var seal: [UInt8] = [2, 1]
+        }
+        struct Renamed: Encodable {
+            enum CodingKeys: String, CodingKey {
+                case sales = "orders"
+                case stamp = "seal"
+            }
+            var sales = Old().orders
+            var stamp = Old().seal
+        }
+        #expect(differences(Old(), Renamed()) == [] && differences(Renamed(), Old()) == [])
+    }
+
     @Test("A new field that old entries change is a difference")
     func filledField() {
         let end = fingerprint(LaterOrder(tax: 20))

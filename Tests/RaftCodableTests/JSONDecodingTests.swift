@@ -89,6 +89,76 @@ struct JSONDecodingTests {
         #expect(refusal(of: String(repeating: "[", count: 100_000), as: [Int].self) == "more than 200 levels")
     }
 
+    private struct Invoice: Codable, Equatable {
+        var amount: Decimal?
+        var due: Date?
+        var grace: Duration?
+        var link: URL?
+    }
+
+    @Test("Decimal, Date, Duration and URL have a readable form beside the one that 0.5.0 has printed")
+    func styles() throws {
+        let readable = #"{"amount":12.5,"due":"2027-01-01T01:11:42.050Z","grace":"1h0.5s","link":"https://a.example"}"#
+        let coded = """
+            {"amount":{"exponent":-1,"isCompact":true,"isNegative":false,"length":1,"mantissa":[125,0,0,0,0,0,0,0]},\
+            "due":820458702.05,"grace":[195,3384905626637434880],"link":{"relative":"https://a.example"}}
+            """
+        let typed =
+            #"{"amount":1250e-2,"due":"2026-12-31T23:41:42.05-01:30","grace":"60m500ms","link":"https://a.example"}"#
+        for json in [readable, coded, typed] {
+            let invoice = try CodedValue.value(Invoice.self, fromJSON: json)
+            #expect(try CodedValue.json(invoice) == coded)
+            #expect(try CodedValue.json(invoice, style: .readable) == readable)
+        }
+    }
+
+    @Test("A value at a limit or without a readable form is read back all the same")
+    func extremeValues() throws {
+        let relative = URL(string: "b", relativeTo: URL(string: "https://a.example"))
+        for invoice in [
+            Invoice(amount: .nan, due: .distantPast, grace: .zero, link: relative),
+            Invoice(amount: .greatestFiniteMagnitude, due: .distantFuture, grace: .seconds(Int64.min)),
+            Invoice(amount: 0, due: Date(timeIntervalSinceReferenceDate: .infinity), grace: .nanoseconds(-1)),
+            Invoice(amount: .leastNonzeroMagnitude, due: Date(timeIntervalSinceReferenceDate: -1e-20)),
+        ] {
+            #expect(try CodedValue.value(Invoice.self, fromJSON: CodedValue.json(invoice, style: .readable)) == invoice)
+        }
+    }
+
+    @Test("A readable form that is wrong, or would be rounded, is refused")
+    func wrongReadableValues() {
+        let wrong = [
+            "amount": ["1e200", "1e-200", "1e99999999999", "0." + String(repeating: "7", count: 40), #""1""#],
+            "due": [#""2027-02-29T00:00:00Z""#, #""2027-01-01T00:00:00""#, #""2027-13-01T00:00:00Z""#, #""""#],
+            "grace": [
+                "5", #""5""#, #""""#, #""-""#, #""1y""#, #""1s ""#, #""0.0000000001ns""#, #""9999999999999999d""#,
+            ],
+            "link": [#""""#, "1"],
+        ]
+        for (name, values) in wrong {
+            for value in values {
+                #expect(refusal(of: #"{"\#(name)":\#(value)}"#, as: Invoice.self)?.hasPrefix("\(name): ") == true)
+            }
+        }
+    }
+
+    @Test("An error has the path of the field at fault")
+    func paths() {
+        struct Picky: Decodable, Error {
+            init() {}
+            init(from decoder: any Decoder) throws { throw Picky() }
+        }
+        func path(in json: String, as type: (some Decodable).Type) -> [JSONFault.Step]? {
+            #expect(throws: RaftError.self) { try CodedValue.value(type, fromJSON: json) }?.jsonFault?.path
+        }
+        for json in [#"[{"name":1}]"#, "[{}]", #"[{"name":"a","name":"b"}]"#] {
+            #expect(path(in: json, as: [Parcel.Item].self) == [.position(0), .field("name")])
+        }
+        #expect(path(in: #"{"7":{"a.b":1}}"#, as: [Int: Nothing].self) == [.field("7"), .field("a.b")])
+        #expect(path(in: #"{"a":[null,1]}"#, as: [String: [Picky?]].self) == [.field("a"), .position(1)])
+        #expect(path(in: "[1,", as: [Int].self) == [])
+    }
+
     @Test("A value above the limit is not written")
     func limit() throws {
         #expect(try CodedValue.json("ab", maximumBytes: 4) == #""ab""#)

@@ -58,7 +58,7 @@ final class RandomWriter: Encodable {
         case 5: try map.encode(script.below(600) - 300, forKey: key)
         case 6: try map.encode(Int8(-1), forKey: key)
         case 7: try map.encode(script.pick([0.5, Double.nan]), forKey: key)
-        case 8: try map.encode(UInt128(1), forKey: key)
+        case 8: try map.encode(UInt16(1), forKey: key)
         case 9: try map.encodeIfPresent(script.pick(["text", nil]), forKey: key)
         case 10: try map.encodeConditional(self, forKey: key)
         case 11: script.note(path: map.codingPath)

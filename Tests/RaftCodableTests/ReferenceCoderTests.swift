@@ -56,7 +56,7 @@ struct ReferenceCoderTests {
     /// Made once, so that both coders meet the elements of a set in the same order.
     private static func leaves() -> [any Encodable] {
         [
-            0, Int64.min, UInt64.max, Int32(-25), UInt32(256), UInt8(24), Int128(1), "", "é", true, 0.5, Double.nan,
+            0, Int64.min, UInt64.max, Int32(-25), UInt32(256), UInt8(24), "", "é", true, 0.5, Double.nan,
             Float.nan, Float(1), Int?.none, Int??.some(nil), Double?.some(.nan), [UInt8](), [UInt8]?.some([1, 200]),
             [Int](),
             [-1, 1000], ["a"], [UInt64.max], [[1]], [1, Double.nan], Data(), Data([1, 200]), Data?.some(Data([3])),

@@ -2,6 +2,9 @@
 
 /// Runs the library's coder and the reference on the same input.
 enum CoderComparison {
+    /// The reference notes this when a type asks for a container of a value that it has already written.
+    static let containerReplaced = "container replaced"
+
     /// What each has done, as lines that must be equal.
     struct Outcomes {
         let library: [String]
@@ -9,8 +12,12 @@ enum CoderComparison {
 
         /// Nil if they agree.
         var difference: String? {
+            // The library keeps what the reference drops here, so only the steps until then are compared.
+            let end = reference.firstIndex(of: CoderComparison.containerReplaced) ?? .max
             // Not by `==`, for which strings with different bytes can be equal.
-            let first = zip(library + ["(end)"], reference + ["(end)"]).first { !$0.utf8.elementsEqual($1.utf8) }
+            let first = zip(library + ["(end)"], reference + ["(end)"]).prefix(end).first {
+                !$0.utf8.elementsEqual($1.utf8)
+            }
             return first.map { "library: \($0); reference: \($1)" }
         }
         var isAccepted: Bool { reference.last?.hasPrefix("result") == true }

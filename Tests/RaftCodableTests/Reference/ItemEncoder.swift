@@ -98,13 +98,19 @@ struct ItemEncoder: Encoder {
     }
 
     func container<Key: CodingKey>(keyedBy _: Key.Type) -> KeyedEncodingContainer<Key> {
+        noteReplacedValue()
         if case .map = place.content {} else { place.content = .map([]) }
         return KeyedEncodingContainer(Keyed(encoder: self))
     }
 
     func unkeyedContainer() -> any UnkeyedEncodingContainer {
+        noteReplacedValue()
         if case .list = place.content {} else { place.content = .list([]) }
         return Unkeyed(encoder: self)
+    }
+
+    private func noteReplacedValue() {
+        if case .item = place.content { CoderComparison.Script.current.note(CoderComparison.containerReplaced) }
     }
 
     func singleValueContainer() -> any SingleValueEncodingContainer { Single(encoder: self) }
@@ -126,6 +132,13 @@ struct ItemEncoder: Encoder {
             return inner
         }
 
+        private func takeForContainer(_ key: Key) -> ItemEncoder {
+            if case .map(let entries) = encoder.place.content, entries.contains(where: { $0.key == key.stringValue }) {
+                CoderComparison.Script.current.note(CoderComparison.containerReplaced)
+            }
+            return take(key)
+        }
+
         func encodeNil(forKey key: Key) { take(key).place.content = .item(.null) }
         func encode<Value: Encodable>(_ value: Value, forKey key: Key) throws {
             let inner = take(key)
@@ -133,8 +146,10 @@ struct ItemEncoder: Encoder {
         }
         func nestedContainer<Nested: CodingKey>(
             keyedBy type: Nested.Type, forKey key: Key
-        ) -> KeyedEncodingContainer<Nested> { take(key).container(keyedBy: type) }
-        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer { take(key).unkeyedContainer() }
+        ) -> KeyedEncodingContainer<Nested> { takeForContainer(key).container(keyedBy: type) }
+        func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
+            takeForContainer(key).unkeyedContainer()
+        }
         func superEncoder() -> any Encoder { take(SuperKey()) }
         func superEncoder(forKey key: Key) -> any Encoder { take(key) }
     }

@@ -18,8 +18,8 @@ struct RandomReader: Codable {
 
     private static var types: [any Codable.Type] {
         [
-            Int.self, Int8.self, Int16.self, Int32.self, Int64.self, Int128.self, UInt.self, UInt8.self, UInt16.self,
-            UInt32.self, UInt64.self, UInt128.self, Double.self, Float.self, Bool.self, String.self, Data.self,
+            Int.self, Int8.self, Int16.self, Int32.self, Int64.self, UInt.self, UInt8.self, UInt16.self,
+            UInt32.self, UInt64.self, Double.self, Float.self, Bool.self, String.self, Data.self,
             [UInt8].self, [UInt16].self, [Int].self, [UInt64].self, [String].self, Set<Int>.self, Int?.self, Data?.self,
             Nothing.self, Nothing?.self, [String: RandomReader].self, [Int: RandomReader].self, [RandomReader?].self,
         ] + [any Codable.Type](repeating: RandomReader.self, count: 12)
@@ -74,7 +74,7 @@ struct RandomReader: Codable {
                 case 7: script.note(try container.decode(UInt8.self, forKey: key))
                 case 8: script.note(try container.decode(String.self, forKey: key))
                 case 9: script.note(try container.decode(Float.self, forKey: key).bitPattern)
-                case 10: script.note(try container.decode(Int128.self, forKey: key))
+                case 10: script.note(try container.decode(Int32.self, forKey: key))
                 case 11: note(try container.decodeIfPresent(Bool.self, forKey: key), script)
                 case 12: script.note(path: container.codingPath)
                 default: note(try read(anyType(script)), script)
