@@ -6,7 +6,8 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             commandName: "send", abstract: "Send a message or a query to an actor, and print the reply as JSON.",
             discussion: """
                 Uses the context's client certificate, and the service allows or refuses it like any client's call. A \
-                refusal that is a case of the reply counts as success.
+                refusal that is a case of the reply counts as success. With -o json, a Decimal, URL, Date or Duration in the \
+                reply has its coded form.
 
                 \(Failure.exitCodeHelp)
                 """)
@@ -57,7 +58,10 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
         settings.timeout = options.timeout.duration
         let client = try ActorClient<Program>(
             endpoints: context.endpoints, options: settings, client: { tls }, administrator: { tls })
-        let send = { (client: ActorClient<Program>) in try await call(client.actor(kind: kind, id), with: fields) }
+        let send = { (client: ActorClient<Program>) in
+            let actor = client.actor(kind: kind, id)
+            return try await call(options.output == .json ? actor : actor.withReadableJSON, with: fields)
+        }
         let reply = try await withClosing(client, send) { await client.close() }
         return (options.output == .json ? JSON.object([.init("reply", .verbatim(reply))]).text : reply) + "\n"
     }

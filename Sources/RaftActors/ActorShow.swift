@@ -42,15 +42,18 @@ struct ActorShow<Program: ActorProgram>: AsyncParsableCommand {
         func count(_ all: Int, shown: Int) -> String { all > shown ? "\(all), the first \(shown) below" : "\(all)" }
         let summary = Table(rows: [
             ["actor", ActorNames.actor(kind, id)], ["group", "\(group), led by host \(report.host)"],
-            ["state", report.state ?? "-"], ["timers", count(report.timerCount, shown: report.timers.count)],
+            ["state", report.readableState ?? report.state ?? "-"],
+            ["timers", count(report.timerCount, shown: report.timers.count)],
             ["effects", count(report.effectCount, shown: report.effects.count)], ["backlog", "\(report.backlog)"],
         ])
         var (timers, effects) = (Table(["ID", "DUE", "TIMER"]), Table(["ID", "FAILURES", "EFFECT", "PROBLEM"]))
         for timer in report.timers {
-            timers.add([timer.id, timer.due.map(UTC.text) ?? "held", timer.value].map { .init($0) })
+            let value = timer.readableValue ?? timer.value
+            timers.add([timer.id, timer.due.map(UTC.text) ?? "held", value].map { .init($0) })
         }
         for effect in report.effects {
-            effects.add([effect.id, "\(effect.failureCount)", effect.value, effect.problem ?? "-"].map { .init($0) })
+            let value = effect.readableValue ?? effect.value
+            effects.add([effect.id, "\(effect.failureCount)", value, effect.problem ?? "-"].map { .init($0) })
         }
         let tables = [summary, report.timers.isEmpty ? nil : timers, report.effects.isEmpty ? nil : effects]
         return tables.compactMap { $0?.text(color: false) }.joined(separator: "\n")

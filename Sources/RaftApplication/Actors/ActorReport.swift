@@ -6,6 +6,7 @@ package struct ActorReport: Codable, Equatable, Sendable {
     package struct Timer: Codable, Equatable, Sendable {
         /// As in `raft timer list`.
         package var id, value: String
+        package var readableValue: String?
         /// In seconds since 1970; nil if it is held.
         package var due: Int64?
     }
@@ -13,6 +14,7 @@ package struct ActorReport: Codable, Equatable, Sendable {
     package struct Effect: Codable, Equatable, Sendable {
         /// As in `raft effect list`.
         package var id, value: String
+        package var readableValue: String?
         package var failureCount: Int
         package var problem: String?
     }
@@ -26,6 +28,8 @@ package struct ActorReport: Codable, Equatable, Sendable {
     package var exists: Bool
     /// As JSON.
     package var state: String?
+    /// In the readable style, like each `readableValue`. Nil if there is no room for it, or the host runs 0.5.0.
+    package var readableState: String?
     /// Why the state of an actor that exists is not shown.
     package var problem: String?
     /// The first ones; held timers and failing effects come first.
@@ -46,6 +50,9 @@ extension ActorReport {
         do { self.state = try CodedValue.json(state, maximumBytes: Self.maximumStateBytes) } catch {
             problem = error.message.cut(toBytes: 1000)
         }
+        guard let coded = self.state else { return }
+        let room = Self.maximumStateBytes - coded.utf8.count
+        readableState = try? CodedValue.json(state, style: .readable, maximumBytes: room)
     }
 
     /// Runs the program's code.
@@ -59,6 +66,7 @@ extension ActorReport {
         timers = (set.filter(\.isHeld) + set.filter { !$0.isHeld }).prefix(Self.maximumItemCount).map {
             Timer(
                 id: ShownValue($0.timer).id, value: $0.timer.value.shownText,
+                readableValue: $0.timer.value.readableText,
                 due: $0.isHeld ? nil : LeaderTime(nanoseconds: $0.due).sinceEpoch.components.seconds)
         }
         let pending = context.effects.records.filter { $0.effect.kind == kind && ActorID($0.effect.id) == id }
@@ -66,7 +74,8 @@ extension ActorReport {
         let ordered = pending.filter { failures[$0.id] != nil } + pending.filter { failures[$0.id] == nil }
         effects = ordered.prefix(Self.maximumItemCount).map {
             Effect(
-                id: "\($0.id)", value: $0.value.shownText, failureCount: failures[$0.id]?.count ?? 0,
+                id: "\($0.id)", value: $0.value.shownText, readableValue: $0.value.readableText,
+                failureCount: failures[$0.id]?.count ?? 0,
                 problem: failures[$0.id]?.reason.cut(toBytes: 1000))
         }
         (timerCount, effectCount) = (set.count, pending.count)
@@ -76,4 +85,5 @@ extension ActorReport {
 
 extension Encodable {
     fileprivate var shownText: String { ShownValue(self).text }
+    fileprivate var readableText: String? { try? CodedValue.json(self, style: .readable, maximumBytes: 1024) }
 }

@@ -1,5 +1,5 @@
 package import Raft
-internal import RaftCodable
+package import RaftCodable
 
 // Finds a service's types by their stored names, for callers that have only text.
 
@@ -51,9 +51,9 @@ extension ReplicatedActor {
 
 extension ActorMessage {
     /// `null` if the message has no reply.
-    package static func json(of reply: Reply) throws(RaftError) -> String {
+    package static func json(of reply: Reply, style: JSONStyle) throws(RaftError) -> String {
         func write<Same: Encodable>(_: Same.Type) throws(RaftError) -> String {
-            try CodedValue.json(exactCast(reply, as: Same.self))
+            try CodedValue.json(exactCast(reply, as: Same.self), style: style)
         }
         guard let type = Reply.self as? any Encodable.Type else { return "null" }
         return try write(type)

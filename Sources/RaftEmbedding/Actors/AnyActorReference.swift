@@ -12,6 +12,16 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
     public let kind: String
     public let id: String
     let group: ClusterClient<ActorGroup<Service>>
+    var style = JSONStyle.coded
+
+    /// The same actor, whose replies and answers show `Decimal`, `URL`, `Date` and `Duration` as people write them.
+    ///
+    /// Otherwise they have the form in which these types code themselves. Messages and queries may always have either form.
+    public var withReadableJSON: Self {
+        var readable = self
+        readable.style = .readable
+        return readable
+    }
 
     /// Sends a message, and returns its reply as JSON; `null` if it has none.
     ///
@@ -46,7 +56,7 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         _ message: Message, key: String?, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
         let reply = try await group.actor(Message.Target.self, id).send(message, optionalKey: key, timeout)
-        do { return try Message.json(of: reply) } catch {
+        do { return try Message.json(of: reply, style: style) } catch {
             throw RaftClientError(.outcomeUnknown, "it was applied, but its reply is no JSON: \(error.message)")
                 .about(ActorNames.message(Message.name, to: kind, id))
         }
@@ -56,7 +66,7 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
         let answer = try await group.actor(Asked.Target.self, id).read(query, consistency, timeout: timeout)
-        do { return try CodedValue.json(answer) } catch {
+        do { return try CodedValue.json(answer, style: style) } catch {
             throw RaftClientError(.refused, "its answer is no JSON: \(error.message)")
                 .about(ActorNames.query(Asked.name, of: kind, id))
         }
