@@ -9,7 +9,10 @@ package struct ReleaseOutline: @unchecked Sendable {
     struct Record: Codable, Equatable {
         var version: UInt32
         var build: String
-        var shapes: [String: StoredShape] = [:]
+        /// Only 0.5.0 fills it, but cannot read a record without it.
+        var shapes: [String: ReflectedShape] = [:]
+        /// Nil in a record of 0.5.0.
+        var storedShapes: [String: StoredShape]? = [:]
         /// The versions, in order.
         var migrations: [String: [UInt32]] = [:]
         /// Before the first migration, and after each.
@@ -75,7 +78,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         add(Target.self, as: subject)
         add(Target.Timer.self, as: "the timer of \(Target.kind)")
         add(Target.Effect.self, as: "the effect of \(Target.kind)")
-        for message in Target.messages { add(message, as: "message \(message.name) of \(Target.kind)") }
+        for message in Target.messages.map({ $0 as any ActorMessage.Type }) { add(message: message) }
         add(Target.migrations, as: subject)
         if let fault = add(initial: Target(), Target.migrations, as: subject) {
             record.flaws[subject] = "\(subject) cannot be saved and read back: \(fault)"
@@ -86,9 +89,17 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
     }
 
+    private mutating func add<Message: ActorMessage>(message _: Message.Type) {
+        let subject = "message \(Message.name) of \(Message.Target.kind)"
+        add(Message.self, as: subject)
+        // Sessions, idempotency keys and messages between actors store replies.
+        add(Message.Reply.self, as: "the reply to \(subject)")
+    }
+
     private mutating func add(_ type: Any.Type, as subject: String) {
         guard let coded = type as? any Codable.Type, type != Never.self else { return }
-        (types[subject], record.shapes[subject]) = (coded, StoredShape(of: type))
+        types[subject] = coded
+        record.storedShapes?[subject] = ShapeBuilder.shape(of: type)
     }
 
     private mutating func add(_ migrations: [StateMigration<some Any>], as subject: String) {
@@ -145,14 +156,22 @@ package struct ReleaseOutline: @unchecked Sendable {
                 found.append(Objection(text: text))
             }
         }
-        for (subject, shape) in other.shapes.sorted(by: { $0.key < $1.key }) {
-            guard let type = types[subject] else { continue }
-            found += shape.obstacles(for: type, mayBeEarlier: other.version == record.version).map {
+        for subject in types.keys.sorted() {
+            found += changesOfShape(of: subject, since: other).map {
                 // A state machine whose snapshots are unreadable may still start from its whole log.
                 Objection(text: "in \(subject), \($0)", isDecisive: subject != Self.machine)
             }
         }
         return found
+    }
+
+    private func changesOfShape(of subject: String, since other: Record) -> [String] {
+        guard let type = types[subject], let own = record.storedShapes?[subject] else { return [] }
+        let mayBeEarlier = other.version == record.version
+        if let earlier = other.storedShapes?[subject] {
+            return ShapeComparison.obstacles(from: earlier, to: own, mayBeEarlier: mayBeEarlier)
+        }
+        return other.shapes[subject]?.obstacles(for: type, mayBeEarlier: mayBeEarlier) ?? []
     }
 
     private func changeOfInitialState(of subject: String, since other: Record, stageCount: Int) -> String? {
