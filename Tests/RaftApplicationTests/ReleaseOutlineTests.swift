@@ -5,7 +5,7 @@ import Testing
 
 private struct OtherDefault: Quota { var left = 500 }
 private struct Renamed: Quota { var remaining = 100 }
-private struct Wide: Quota { var used: Int128 = 0 }
+private struct Unsaved: Quota { var used = Unreadable() }
 private struct Lucky: Quota { var token = UInt64.random(in: 0 ... .max) }
 
 private struct WithBonus: Quota {
@@ -43,6 +43,17 @@ private struct Strict: Quota {
     }
 }
 
+private struct Talkative: Quota {
+    static let messages: [any ActorMessage<Self>.Type] = [Use.self]
+    var left = 100
+
+    struct Use: ActorMessage {
+        static let name = "use"
+        var count: Int
+        func apply(to quota: inout Talkative) -> String { "done" }
+    }
+}
+
 private struct Limited: StateMachine, Codable {
     var limit: Int
     func apply(_ command: Reminders.Command, at id: LogID) {}
@@ -66,7 +77,7 @@ private enum New {
         var price: Double
         var note: String
     }
-    struct Short: Codable { var price: Int? }
+    struct Short: Codable { var price: Int }
     struct Keyed: Codable {
         enum CodingKeys: String, CodingKey {
             case cost = "price"
@@ -107,6 +118,7 @@ struct ReleaseOutlineTests {
         #expect(
             objections(Strict.self, after: FirstQuota.self)
                 == "in message use of quota, reason is new, and not optional")
+        #expect(objections(Talkative.self, after: FirstQuota.self).hasPrefix("in the reply to message use of quota, "))
         #expect(objections(Late.self, after: FirstQuota.self).contains("needs a version above 1"))
         #expect(objections(Late.self, after: MigratedQuota.self).contains("to version 1 is new"))
         #expect(objections(Generous.self, after: MigratedQuota.self).contains("remaining = 500 instead of 120"))
@@ -123,7 +135,7 @@ struct ReleaseOutlineTests {
 
     @Test("A flaw keeps only a program from starting that has not run with it")
     func flaws() {
-        for (flawed, property) in [(outline(Wide.self), "used"), (outline(Lucky.self), "token")] {
+        for (flawed, property) in [(outline(Unsaved.self), "used"), (outline(Lucky.self), "token")] {
             let first = flawed.flaws(after: nil, hasData: false)
             #expect(first.count == 1 && first[0].isDecisive && first[0].text.contains(property))
             #expect(flawed.flaws(after: outline(FirstQuota.self).encoded, hasData: true) == first)
@@ -146,7 +158,9 @@ struct ReleaseOutlineTests {
     @Test("Shapes are compared within collections and cases, by their stored names")
     func shapes() {
         func obstacles(_ old: Any.Type, _ new: Any.Type, mayBeEarlier: Bool = false) -> [String] {
-            StoredShape(of: old).obstacles(for: new, mayBeEarlier: mayBeEarlier).sorted()
+            ShapeComparison.obstacles(
+                from: ShapeBuilder.shape(of: old), to: ShapeBuilder.shape(of: new), mayBeEarlier: mayBeEarlier
+            ).sorted()
         }
         #expect(
             obstacles([String: [Old.Line]].self, [String: [New.Priced]].self)
@@ -164,9 +178,46 @@ struct ReleaseOutlineTests {
             ])
     }
 
+    /// With all the fields that 0.5.0 writes, and needs to read one.
+    private struct ReleasedRecord: Codable {
+        var version: UInt32 = 1
+        var build = ""
+        var shapes: [String: ReflectedShape]
+        var migrations: [String: [UInt32]] = [:]
+        var initialStates: [String: [[UInt8]]] = [:]
+        var flaws: [String: String] = [:]
+    }
+
+    private func releasedShape(_ parts: String) throws -> ReflectedShape {
+        let json = """
+            {"nodes": [{"form": "properties", "parts": {\(parts)}}, {"form": "integer", "parts": {}},
+                {"form": "optional", "parts": {"": 3}}, {"form": "text", "parts": {}}]}
+            """
+        return try CodedValue.value(ReflectedShape.self, fromJSON: json)
+    }
+
+    @Test("The outline of 0.5.0 is understood, and 0.5.0 can read today's")
+    func releasedOutline() throws {
+        let earlier = try CodedValue.message(
+            ReleasedRecord(shapes: ["message use of quota": releasedShape(#""count": 1"#)]))
+        #expect(outline(WithNote.self).objections(to: earlier) == [])
+        #expect(outline(Strict.self).objections(to: earlier)?.count == 1)
+        _ = try CodedValue.message(ReleasedRecord.self, from: outline(Strict.self).encoded, isStrict: false)
+
+        func obstacles(_ parts: String, _ type: Any.Type) throws -> [String] {
+            try releasedShape(parts).obstacles(for: type, mayBeEarlier: false)
+        }
+        #expect(try obstacles(#""price": 1, "note": 2"#, New.Priced.self).count == 2)
+        #expect(try obstacles(#""price": 1, "note": 2"#, New.Short.self) == ["note is renamed or removed"])
+        #expect(try obstacles(#""note": 2"#, New.Keyed.self) == ["price is new, and not optional"])
+        for parts in [#""price": 1"#, #""amount": 1"#, #""cost": 1, "cache": 3"#, #""cost": 99"#] {
+            #expect(try obstacles(parts, New.Keyed.self) == [])
+        }
+    }
+
     @Test("TestCluster refuses what a host would, unless it is accepted")
     func cluster() throws {
-        let flaw = #expect(throws: RaftError.self) { try TestCluster(Quotas<Wide>.self) }
+        let flaw = #expect(throws: RaftError.self) { try TestCluster(Quotas<Unsaved>.self) }
         #expect(flaw?.message.contains("used") == true)
         func upgrade(accepts: Bool) throws {
             try TestCluster(

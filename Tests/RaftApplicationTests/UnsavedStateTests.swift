@@ -29,8 +29,14 @@ private enum Gauges: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-private struct WideTotal: StateMachine, Codable {
-    var total: Int128 = 0
+/// Writes text, and expects keys.
+struct Unreadable: Codable {
+    var number = 0
+    func encode(to encoder: any Encoder) throws { try "text".encode(to: encoder) }
+}
+
+private struct UnreadableTotal: StateMachine, Codable {
+    var total = Unreadable()
     func apply(_ command: Reminders.Command, at id: LogID) {}
 }
 
@@ -74,7 +80,7 @@ struct UnsavedStateTests {
 
     @Test("TestCluster names the property of an initial state")
     func initial() {
-        let error = #expect(throws: RaftError.self) { try TestCluster { WideTotal() }.propose(.spin(1)) }
+        let error = #expect(throws: RaftError.self) { try TestCluster { UnreadableTotal() }.propose(.spin(1)) }
         #expect(error?.message.contains("initial state") == true && error?.message.contains("total: ") == true)
     }
 
