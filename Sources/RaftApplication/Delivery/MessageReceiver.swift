@@ -57,8 +57,11 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
             return pause.isActive
         }
         guard !mustWait else { return }
+        // A message is admitted only if every replica can decode it.
+        var admitted = Result<[EncodedCommand], any Error>.success([])
+        node.codingCommands { admitted = Result { try admission.admit(batch.prefix(batchLimit.limit), at: node) } }
         let commands: [EncodedCommand]
-        do { commands = try admission.admit(batch.prefix(batchLimit.limit), at: node) } catch {
+        do { commands = try admitted.get() } catch {
             return done(.failure(RaftError(error, or: .corrupt)))
         }
         node.propose(commands, options: ProposalOptions(timeout: .seconds(30))) { output in
