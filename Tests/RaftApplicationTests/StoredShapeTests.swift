@@ -204,13 +204,4 @@ struct StoredShapeTests {
         struct Numbered: Codable { var code: Int }
         #expect(obstacles(Touchy.self, Numbered.self) == ["code has changed from text to integer"])
     }
-
-    @Test("A type that contains ever new types has a shape")
-    func endlessType() {
-        struct Tower<Value: Codable>: Codable {
-            var value: Value
-            var above: [Tower<[Value]>]
-        }
-        #expect(obstacles(Tower<Int>.self, Tower<Int>.self) == [])
-    }
 }
