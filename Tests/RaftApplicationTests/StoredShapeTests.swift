@@ -123,7 +123,9 @@ extension Samples {
             guard let read = try? CodedValue.state(Other.Value.self, from: CodedValue.message(value)) else {
                 return nil
             }
-            return (try? CodedValue.state(Value.self, from: CodedValue.message(read))) == value
+            // Its own type already reads `.some(nil)` as nil, as Foundation's coders do.
+            let stored = try? CodedValue.state(Value.self, from: CodedValue.message(value))
+            return stored != nil && (try? CodedValue.state(Value.self, from: CodedValue.message(read))) == stored
         }
     }
 }
