@@ -16,6 +16,7 @@ struct HostStore<Node: ServingNode>: ServedStore {
 
     var gauges: [String: Double] {
         let status = host.status
+        let differingCount = host.allGroups.values.reduce(0) { $0 + $1.node.withStatus { $0.differingMembers.count } }
         let own = [
             "groups": status.groupCount, "groups_led": status.leaderCount, "groups_resting": status.restingCount,
             "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
@@ -23,7 +24,7 @@ struct HostStore<Node: ServingNode>: ServedStore {
             "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
             "replicas_missing": status.missingCount, "host_is_stalled": status.problem == nil ? 0 : 1,
             "groups_misplaced": status.misplaced.count, "host_memory_bytes": status.memoryBytes,
-            "log_live_bytes": status.liveLogBytes,
+            "log_live_bytes": status.liveLogBytes, "members_differing": differingCount,
         ]
         let timeout = ["host_election_timeout_seconds": status.electionTimeout / .seconds(1)]
         return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }.merging(timeout) { $1 }
