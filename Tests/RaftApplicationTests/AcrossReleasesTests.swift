@@ -11,7 +11,10 @@ private struct Tagged: Quota {
 }
 
 private struct Extended: Quota {
-    enum CodingKeys: String, CodingKey { case remaining = "left", tags, history, note }
+    enum CodingKeys: String, CodingKey {
+        case remaining = "left"
+        case tags, history, note
+    }
     var note: String?
     var remaining: Int? = 100
     var tags: Set<String> = []
@@ -20,7 +23,10 @@ private struct Extended: Quota {
 }
 
 private struct RenamedList: Quota {
-    enum CodingKeys: String, CodingKey { case left, tags, past = "history" }
+    enum CodingKeys: String, CodingKey {
+        case left, tags
+        case past = "history"
+    }
     var left = 100
     var tags: Set<String> = []
     var past = [1, 2]

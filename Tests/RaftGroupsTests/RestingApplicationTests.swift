@@ -48,7 +48,9 @@ private final class BellLab {
     /// Each host begins with another state.
     init(ringCounts: [UInt64]) throws {
         wires = HostWires(scheduler, seed: 1)
-        for (id, count) in zip([1, 2, 3] as [NodeID], ringCounts) { try start(id, Bell(ringCount: count, hasDigest: false)) }
+        for (id, count) in zip([1, 2, 3] as [NodeID], ringCounts) {
+            try start(id, Bell(ringCount: count, hasDigest: false))
+        }
         hosts[1]?.create("a", on: [1, 2, 3], within: .seconds(20), HostCall { _ in })
     }
 

@@ -38,7 +38,8 @@ struct RehearsalTests {
 
     /// Starts the node, pays ten, and stops it cleanly. Only version 1 is raised to.
     @discardableResult
-    private func pay<Release: TillRelease>(_: Release.Type, version: UInt32, accepts: Bool = false) async throws -> Int {
+    private func pay<Release: TillRelease>(_: Release.Type, version: UInt32, accepts: Bool = false) async throws -> Int
+    {
         let configure: (inout Configuration) -> Void = {
             RuntimeLab.quick(&$0)
             $0.applicationVersion = version
@@ -69,7 +70,8 @@ struct RehearsalTests {
     func migration() async throws {
         try await pay(Original.self, version: 1)
         let offline = #expect(throws: RaftError.self) {
-            try replayRaftDirectory(lab.data(1), configure: { $0.applicationVersion = 2 }, machine: { Till<RandomBonus>() })
+            try replayRaftDirectory(
+                lab.data(1), configure: { $0.applicationVersion = 2 }, machine: { Till<RandomBonus>() })
         }
         let error = await #expect(throws: RaftError.self) { try await pay(RandomBonus.self, version: 2) }
         for error in [offline, error] { #expect(error?.message.contains("two runs differ first in total") == true) }
