@@ -89,7 +89,7 @@ struct AcrossReleasesTests {
 
     @Test("A version of another type is reported")
     func ignoredVersion() {
-        #expect(Misnumbered.ignoredVersions.first?.contains("Misnumbered.version has the type UInt64") == true)
-        #expect(WithCards.ignoredVersions.isEmpty && Quotas<Tagged>.ignoredVersions.isEmpty)
+        #expect(Misnumbered.ignoredVersion?.contains("Misnumbered.version has the type UInt64") == true)
+        #expect(WithCards.ignoredVersion == nil && Quotas<Tagged>.ignoredVersion == nil)
     }
 }

@@ -2,7 +2,7 @@
 ///
 /// `apply` runs on every replica and in every replay, so it must be deterministic. It cannot throw, because that would leave
 /// half a change: make a refusal one case of the reply, and see ``ActorContext/refuse()``.
-public protocol ActorMessage<Target>: Codable, Sendable, MessageVersionDeclaration {
+public protocol ActorMessage<Target>: Codable, Sendable {
     /// The actor that takes it.
     associatedtype Target: ReplicatedActor = PlainTarget
     /// Inferred: `Target` for an `apply` without a context, else `Never`. It keeps a message with neither form from compiling.
