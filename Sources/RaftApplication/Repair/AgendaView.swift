@@ -25,8 +25,8 @@ package struct AgendaView<Machine: Application>: Sendable {
 
     /// Held timers come first, and have no due time.
     package func timers(limit: Int) -> [(id: String, value: String, due: LeaderTime?)] {
-        let records = context.timers.records
-        return (records.filter(\.isHeld) + records.filter { !$0.isHeld }).prefix(limit).map {
+        let records = context.timers.records(limit: min(limit, timerCount) + context.timers.heldCount)
+        return (context.timers.heldRecords + records.filter { !$0.isHeld }).prefix(limit).map {
             let shown = ShownValue($0.timer)
             return (shown.id, shown.text, $0.isHeld ? nil : LeaderTime(nanoseconds: $0.due))
         }
