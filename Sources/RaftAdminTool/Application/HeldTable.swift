@@ -51,7 +51,7 @@ struct HeldTable {
 
     /// These stand in the place of an id, which is hexadecimal.
     static let selections = [
-        "replies": "all replies and undelivered messages that were kept", "messages": "all waiting messages",
+        "replies": "all held replies and calls of `undelivered`", "messages": "all waiting messages",
         "undelivered": "all undelivered messages",
     ]
 
