@@ -212,6 +212,29 @@ struct ActorHostTests {
         }
     }
 
+    @Test("A waiter is asked after messages to its own actor, and not after others")
+    func waiters() async throws {
+        let group = town.groupIndex(of: "purse", "watched")
+        let neighbour = try #require((1...99).map { "p\($0)" }.first { town.groupIndex(of: "purse", $0) == group })
+        try await host(town) { host in
+            let node = try host.application.group(GroupLayout(groupCount: 2, replicaCount: 1).names[group])
+            let question = try ActorQuestion<Town<Purse>, Coins>(Coins(), of: "watched")
+            let answers = Locked<[Int?]>([])
+            node.state.add(StateWait(.linearizable, timeout: nil, topic: question.topic) { _ in }) { group, _ in
+                let answer = try? question.answer(from: group)
+                answers.withLock { $0.append(answer) }
+                return false
+            }
+            for count in 1...3 {
+                for _ in 1...5 { try await host.actor(Purse.self, neighbour).send(Pay(), timeout: patience) }
+                try await host.actor(Purse.self, "watched").send(Pay(), timeout: patience)
+                try await eventually("it hears of its own") { answers.withLock { $0.contains(count) } }
+            }
+            // The first read and the first pass ask it in any case.
+            #expect(answers.withLock { $0.count } <= 2 + 3)
+        }
+    }
+
     @Test("A permission that hangs holds up no other group")
     func hangingPermission() async throws {
         let group = Sleepy.groupIndex(of: "purse", "sleeper")
