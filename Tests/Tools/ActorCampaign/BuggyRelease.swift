@@ -6,7 +6,7 @@ enum BuggyRelease: Release {
     static let commands: [any ParsableCommand.Type] = [Load<Self>.self, Strike.self]
 
     static func allows(_ call: ActorCall) -> Bool {
-        if call.kind == Faulty.kind, call.name == Act.name { Place.allows.strike(call.id) }
+        if call.kind == Faulty.kind, call.name == Enter.name { Place.allows.strike(call.id) }
         return true
     }
 
@@ -37,7 +37,7 @@ enum Place: String {
 
 struct Faulty: ReplicatedActor {
     static let kind = "faulty"
-    static let messages: [any ActorMessage<Self>.Type] = [Act.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Act.self, Enter.self]
     static let queries: [any ActorQuery<Self>.Type] = [Ask.self]
     typealias Effect = String
 
@@ -82,7 +82,15 @@ struct Act: ActorMessage {
     }
 }
 
-extension Act {
+/// Has the bugs that strike before the log. With one name for all, the third bug would hold it for every actor.
+struct Enter: ActorMessage {
+    static let name = "enter"
+    var id: String
+
+    func apply(to faulty: inout Faulty, in context: inout Faulty.Context) {}
+}
+
+extension Enter {
     init(from decoder: any Decoder) throws {
         id = try decoder.container(keyedBy: CodingKeys.self).decode(String.self, forKey: .id)
         if !CommandLine.arguments.contains("strike") { Place.decoding.strike(id) }
@@ -109,6 +117,8 @@ struct Strike: AsyncParsableCommand {
             let actor = client.actor(Faulty.self, bug)
             if bug.hasPrefix("\(Place.query)") {
                 _ = try await actor.read(Ask(id: bug), timeout: .seconds(60))
+            } else if bug.hasPrefix("\(Place.allows)") || bug.hasPrefix("\(Place.decoding)") {
+                try await actor.send(Enter(id: bug), timeout: .seconds(60))
             } else {
                 try await actor.send(Act(id: bug), timeout: .seconds(60))
             }
