@@ -21,8 +21,9 @@ enum {
     // The other threads use this time to answer the caller, tell the other members and hand leaderships over.
     farewell_ms = 300,
     step_ms = 10,
-    // For everything, including the earlier handler, which may print a backtrace.
-    deadline_seconds = 30,
+    // For this handler, and then for the earlier one. On a busy machine, Swift's backtrace takes minutes.
+    own_deadline_seconds = 15,
+    earlier_deadline_seconds = 300,
 };
 
 typedef struct {
@@ -68,9 +69,7 @@ static void set_deadline(int number) {
     const struct sigaction action = {.sa_handler = end_process, .sa_flags = SA_ONSTACK};
     sigaction(SIGALRM, &action, NULL);
     unblock(SIGALRM);
-    // A further trap must not put the end off.
-    const unsigned left = alarm(deadline_seconds);
-    if (left > 0 && left < deadline_seconds) alarm(left);
+    alarm(own_deadline_seconds);
 }
 
 static void *serve_requests(void *unused) {
@@ -103,6 +102,7 @@ static void handle(int number, siginfo_t *info, void *context) {
         set_deadline(number);
         marker(&trap);
         if (trap.scope) await_report(trap);
+        alarm(earlier_deadline_seconds);
     }
     const struct sigaction *next = &earlier[number];
     const bool is_unhandled = next->sa_handler == SIG_DFL || next->sa_handler == SIG_IGN;

@@ -48,21 +48,26 @@ struct TrapTests {
         let (lab, directory) = (try RuntimeLab(), directory("migration"))
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let (files, logger) = (lab.files(1), lab.logger)
-        @Sendable func add(_ amount: Int, inVersion version: UInt32) async throws -> Int {
+        @Sendable func add(_ amount: Int, inVersion version: UInt32, holdsVersion: Bool = false) async throws -> Int {
             let configure = { (configuration: inout Configuration) in
                 RuntimeLab.quick(&configuration)
                 (configuration.applicationVersion, configuration.acceptsChangedReplay) = (version, true)
+                configuration.raisesClusterVersion = !holdsVersion
             }
             return try await withRaftNode(
                 id: 1, directory: directory, application: Shares(), listen: "127.0.0.1:0", tls: files,
                 members: [1: "127.0.0.1:9"], configure: configure, logger: logger
             ) { node in
-                _ = try await node.raft.untilEveryMemberApplies(version: version, within: .seconds(600))
+                _ = try await node.raft.until(within: .seconds(600)) {
+                    $0.role == .leader && (holdsVersion || $0.applicationVersion >= version)
+                }
                 return try await node.propose(.init(amount: amount))
             }
         }
         try await requireTrap {
-            _ = try await add(8, inVersion: 1)
+            _ = try await add(0, inVersion: 1)
+            // The data on which the migration traps arrives after its rehearsal.
+            _ = try await add(8, inVersion: 2, holdsVersion: true)
             _ = try await add(0, inVersion: 2)
         }
         let error = await #expect(throws: RaftError.self) { try await add(0, inVersion: 2) }
