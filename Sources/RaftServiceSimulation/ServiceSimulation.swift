@@ -20,8 +20,6 @@ package struct ServiceSimulation {
     func run(_ episodes: [any Episode.Type]) throws -> SimulationReport {
         defer { world.end() }
         if focus == .links { world.hostsRelayCalls = world.seed % 2 == 1 }
-        if focus == .mistakes { world.program.mistake = world.pick(Mistake.allCases) }
-        if let mistake = world.program.mistake { world.say("mistake: \(mistake)") }
         try SimulatedBank.$world.withValue(world) {
             try begin()
             for episode in episodes {
@@ -42,26 +40,30 @@ package struct ServiceSimulation {
 
     private func drawEpisodes() -> [any Episode.Type] {
         let ofMessages: [any Episode.Type] = [PassingFaults.self, RollingRelease.self, Restore.self, GroupOutage.self]
+        let ofMistakes: [any Episode.Type] = [
+            CommonBug.self, StateSplit.self, UnhandledMessages.self, FaultyMigration.self,
+        ]
         // A recovery is last, because its gaps stay reported, and would excuse later faults.
         let last: [any Episode.Type] = world.chance(60) ? [Recovery.self] : []
         switch focus {
         case .placement: return [Disorder.self, LastingDefects.self]
         case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
-        case .mistakes:
-            return (0..<4).map { _ in
-                world.pick([ProgramTrap.self, ProgramTrap.self, RollingRelease.self, PassingFaults.self])
-            }
+        case .mistakes: return (0..<3).map { _ in world.pick(ofMistakes) }
         case .messages: return [world.pick(ofMessages), Restore.self] + last
         default:
             let all =
-                ofMessages + [ProgramTrap.self, ProgramTrap.self, BrokenLinks.self, Disorder.self, LastingDefects.self]
+                ofMessages + ofMistakes + [
+                    ProgramTrap.self, ProgramTrap.self, BrokenLinks.self, Disorder.self, LastingDefects.self,
+                ]
             return (0..<4).map { _ in world.pick(all) } + last
         }
     }
 
     /// Begins the service on some of the hosts, and then adds the others.
     private func begin() throws {
+        let beginsWithOldRules = world.chance(25)
+        for host in world.hosts { host.holdsVersion = beginsWithOldRules }
         let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 6, 6]))
         for host in first {
             host.machine.strangers = Set(world.hosts.dropFirst(first.count).map(\.id))
@@ -72,6 +74,25 @@ package struct ServiceSimulation {
         for host in world.hosts {
             host.machine.strangers = []
             host.start()
+        }
+        if beginsWithOldRules { try releaseClusterVersion() }
+        try world.wait("O2") {
+            let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .newest }
+            return behind.map { "group \($0) does not reach the newest cluster version" }
+        }
+        try Audit(world: world).drain()
+        world.program.firstUnorderedTransfer = world.ledger.transfers.count
+        world.load = .low
+    }
+
+    /// The groups change to the rules of the newest cluster version one by one, while messages are under way.
+    private func releaseClusterVersion() throws {
+        try world.pass(milliseconds: 3000)
+        world.load = .usual
+        for host in world.hosts {
+            try world.pass(milliseconds: world.pick([500, 3000]))
+            host.holdsVersion = false
+            host.crash(losingPower: false)
         }
     }
 }

@@ -101,7 +101,12 @@ struct MessagesBetweenActorsTests {
     @Test("A key enters no log beside a member that cannot read it, and then raises the version of the cluster")
     func keysBesideOlderMembers() throws {
         let older = Locked<Set<NodeID>>([3])
-        let cluster = try TestCluster(Loft.self, configure: { $0.environment.olderMembers = { older.withLock { $0 } } })
+        let cluster = try TestCluster(
+            Loft.self,
+            configure: {
+                $0.environment.olderMembers = { older.withLock { $0 } }
+                $0.raisesClusterVersion = false
+            })
         let word = Pigeon.Word("hello")
         let refusal = #expect(throws: RaftError.self) { try cluster.send(word, to: "a", key: "k") }
         #expect(refusal?.code == .unsupportedByMembers && refusal?.outcome == .unknown)
@@ -112,7 +117,7 @@ struct MessagesBetweenActorsTests {
         #expect(try cluster.send(word, to: "a", key: "k") == 2)
 
         // From version 5 on, it is the older member that gets no entries.
-        try cluster.advance(by: .seconds(5))
+        try cluster.raiseVersion()
         older.withLock { $0 = [3] }
         #expect(try cluster.send(word, to: "a", key: "l") == 3)
     }

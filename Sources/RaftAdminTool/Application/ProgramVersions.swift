@@ -1,5 +1,5 @@
 /// The versions of a program: the one that each member runs, and the one that each cluster or group uses.
-struct ProgramVersions {
+package struct ProgramVersions {
     private enum Answer: Equatable {
         case runs(UInt32)
         case silent
@@ -16,8 +16,12 @@ struct ProgramVersions {
     private var isChanging = false
     private var noun = "node"
 
-    mutating func add(_ status: ClusterStatus) {
-        let answers = status.nodes.compactMap(\.status)
+    package init() {}
+
+    mutating func add(_ status: ClusterStatus) { add(status.nodes.compactMap(\.status)) }
+
+    /// - Parameter answers: those of the members of one cluster or group.
+    package mutating func add(_ answers: [MemberStatus]) {
         guard let newest = answers.max(by: { ($0.commit, $0.last) < ($1.commit, $1.last) }) else { return }
         if newest.cluster.contains("/") { noun = "host" }
         inUse.append(newest.policy.applicationVersion)
@@ -29,10 +33,10 @@ struct ProgramVersions {
         }
     }
 
-    func hasReached(_ version: UInt32) -> Bool { Set(inUse) == [version] && !isChanging }
+    package func hasReached(_ version: UInt32) -> Bool { Set(inUse) == [version] && !isChanging }
 
     /// Nil if the version may be raised, or is in use already.
-    func refusal(ofRaisingTo version: UInt32) -> Failure? {
+    package func refusal(ofRaisingTo version: UInt32) -> Failure? {
         if hasReached(version) { return nil }
         if let highest = inUse.max(), highest > version {
             return Failure(.refused, "version \(highest) is in use, and a version never falls")

@@ -43,7 +43,40 @@ package struct DeclaredMutant: Sendable, Hashable {
         all.first { $0.number == wanted || $0.name == wanted }
     }
 
-    package static let all = ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps + ofMessages
+    package static let all =
+        ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps + ofMessages + ofMistakes
+
+    private static let ofMistakes: [DeclaredMutant] = [
+        .init(
+            "79.1", "name-never-held", "Each actor that meets a bug costs a restart",
+            from: "the rule for holds", in: "Raft/Traps/HoldRules", profile: .mistakes),
+        .init(
+            "79.2", "hold-ends-before-version", "A hold ends while the correction is still switched off",
+            from: "the rule for holds", in: "Raft/Traps/HoldRules", profile: .mistakes),
+        .init(
+            "80.1", "parked-messages-stay", "A leader does not notice that a hold has ended",
+            from: "the rule that work waits", in: "RaftApplication/Delivery/Parking/RedeliveryRules", profile: .mistakes
+        ),
+        .init(
+            "80.2", "unhandled-message-discarded", "An undelivered message that no actor handles is lost",
+            from: "the rule that work waits", in: "RaftApplication/Actors/ActorGroup+Delivery", profile: .mistakes),
+        .init(
+            "81.1", "start-ignores-trap-mark", "Only the dying process can name what has trapped",
+            from: "the rule for traps", in: "Raft/Traps/ProcessMarks", profile: .traps),
+        .init(
+            "82.1", "messages-not-logged", "Each replica numbers and sends its own messages",
+            from: "the rule that a split does not travel", in: "RaftApplication/Delivery/MessageStore",
+            profile: .mistakes),
+        .init(
+            "83.1", "tie-never-broken", "A split without a majority stays",
+            from: "the rule that a split ends", in: "Raft/StateMachine/TieBreak", profile: .mistakes),
+        .init(
+            "84.1", "migration-not-rehearsed", "A migration first meets the data when there is no way back",
+            from: "the rules for releases", in: "Raft/Replay/Rehearsal", profile: .mistakes),
+        .init(
+            "84.2", "version-raised-unchecked", "Groups rise while a host runs the earlier release",
+            from: "the rules for releases", in: "RaftAdminTool/Application/ProgramVersions", profile: .mistakes),
+    ]
 
     private static let ofMessages: [DeclaredMutant] = [
         .init(

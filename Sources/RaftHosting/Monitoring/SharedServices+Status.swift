@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 package import RaftProtocol
 internal import RaftStorage
 internal import RaftTransport
@@ -77,7 +77,7 @@ extension MemberStatus.Certificates {
 }
 
 extension MemberStatus {
-    init(_ status: NodeStatus) {
+    package init(_ status: NodeStatus) {
         let configuration = status.configuration
         self.init(
             id: status.id, cluster: status.cluster, role: status.role.rawValue, term: status.currentTerm,

@@ -21,7 +21,7 @@ struct BrokenLinks: Episode {
         let allowed = world.hosts.filter { person.refusal(ofStopping: $0) == nil }
         guard !allowed.isEmpty else { return }
         let host = world.pick(allowed)
-        try person.stop(host)
+        try person.stop(host, isOrderly: world.chance(70))
         host.start()
     }
 

@@ -31,8 +31,6 @@ struct ProgramTrap: Episode {
         try world.pass(milliseconds: 500)
         if world.chance(30) { try passOverWithoutHelp() } else { try correct(world.pick(Bug.allCases)) }
         world.program.trap = nil
-        guard world.program.mistake != .keepsHolds else { return }
-        for host in world.hosts { _ = host.traps?.release(nil) }
     }
 
     /// Sends the transfers at which the program traps, among correct ones, and returns their numbers.
@@ -59,8 +57,10 @@ struct ProgramTrap: Episode {
             throw Violation(
                 invariant: "L19", text: "the hosts have trapped \(trapCounts) times; it is reported: \(isReported)")
         }
-        if place == .credit {
-            world.program.trap = nil
+        world.program.trap = nil
+        if world.chance(50) {
+            try RollingRelease(world: world).run()
+        } else {
             for host in world.hosts { _ = host.traps?.release(nil) }
         }
         try Audit(world: world).run()

@@ -2,9 +2,11 @@
 struct RollingRelease: Episode {
     let world: ServiceWorld
 
-    func run() throws {
+    func run() throws { try run(to: world.hosts[0].version + (world.chance(80) ? 1 : 0)) }
+
+    func run(to version: UInt32) throws {
         let person = Operator(world: world)
-        let version = world.hosts[0].version + (world.chance(80) ? 1 : 0)
+        let holdsVersion = version > world.hosts[0].version && world.chance(50)
         // Kubernetes and machine pools wait only for readiness.
         let asksBeforeStopping = world.chance(70)
         let replacesMachines = world.chance(30)
@@ -13,17 +15,33 @@ struct RollingRelease: Episode {
                 guard asksBeforeStopping else { return world.hosts.lazy.compactMap(person.unreadiness).first }
                 return person.refusal(ofStopping: host).map { "host \(host.id) may never stop: \($0)" }
             }
-            try person.stop(host)
+            if holdsVersion { try raiseTooEarly(to: version, before: host) }
+            try person.stop(host, isOrderly: world.chance(70))
             if replacesMachines { host.replaceMachine() }
             host.build += 1
             host.version = version
+            host.holdsVersion = holdsVersion
             host.start()
         }
-        // Each group raises its version by itself, once all its members have the new one.
+        if holdsVersion {
+            try world.pass(milliseconds: world.pick([0, 8000]))
+            try world.wait("O2") { try person.raiseProgram(to: version) ? nil : "version \(version) cannot be raised" }
+        }
+        // Otherwise each group raises its version by itself, once all its members have the new one.
         try world.wait("O2") {
             let behind = world.groups.first { world.leader(of: $0)?.raft.withStatus(\.applicationVersion) != version }
             return behind.map { "group \($0) does not reach version \(version)" }
         }
         try world.pass(milliseconds: 1000)
+    }
+
+    /// E6: the way back stays open while a voter runs the earlier release.
+    private func raiseTooEarly(to version: UInt32, before host: ServiceHost) throws {
+        guard try world.groups.contains(where: { try world.voters(of: $0).contains { $0 === host } }) else { return }
+        let hasSucceeded = try Operator(world: world).raiseProgram(to: version)
+        let hasRaised = world.groups.contains { world.leader(of: $0)?.status.applicationVersion == version }
+        guard !hasSucceeded, !hasRaised else {
+            throw Violation(invariant: "E6", text: "version \(version) is in use before host \(host.id) runs it")
+        }
     }
 }

@@ -22,12 +22,12 @@ struct Operator {
         return readiness.ready.map { "host \(host.id) is not ready: \($0)" }
     }
 
-    /// Stops a host, in an orderly way or not. O1: every group that had it as a voter must commit without it.
-    func stop(_ host: ServiceHost) throws {
+    /// Stops a host. O1: every group that had it as a voter must commit without it.
+    func stop(_ host: ServiceHost, isOrderly: Bool) throws {
         let groups = world.groups.filter { host.node(of: $0)?.status.configuration?.isVoter(host.id) == true }
         world.noteFault("the operator stops host \(host.id)")
         host.startsAt = nil
-        if world.chance(70) { host.machine.stop() } else { host.halt() }
+        if isOrderly { host.stop() } else { host.halt() }
         try world.wait("H4") { host.process == nil ? nil : "host \(host.id) does not stop" }
         for group in groups {
             try world.wait("O1", within: .seconds(40)) {
@@ -38,13 +38,37 @@ struct Operator {
     }
 
     private func commits(_ group: Int) throws -> Bool {
-        guard let leader = world.leader(of: group) else { return false }
         let command = try BankGroup.Command(BankAccount.Pay(orders: []), to: SimulatedBank.spareAccount(in: group))
-        let isCommitted: Bool? = try world.result { done in
-            leader.propose(command, for: nil, options: ProposalOptions(timeout: .seconds(2))) {
-                done($0.failure == nil)
+        return try world.commits(command, in: group)
+    }
+
+    /// Does what `raft program version` does, and returns whether that succeeds.
+    func raiseProgram(to version: UInt32) throws -> Bool {
+        guard let versions = programVersions, versions.refusal(ofRaisingTo: version) == nil else { return false }
+        for leader in world.groups.compactMap(world.leader) {
+            let _: Result<Void, RaftError>? = try world.result { done in
+                leader.raft.change(.version(leader.status.clusterVersion), ifUnchangedSince: nil, timeout: .seconds(2))
+                {
+                    done($0.map { _ in })
+                }
             }
         }
-        return isCommitted == true
+        return programVersions?.hasReached(version) == true
+    }
+
+    /// Nil if no replica of some group answers.
+    private var programVersions: ProgramVersions? {
+        var versions = ProgramVersions()
+        for group in world.groups {
+            let nodes = world.hosts.filter(\.machine.isAwake).compactMap { $0.node(of: group) }
+            guard !nodes.isEmpty else { return nil }
+            let answers = nodes.map { node in
+                var status = MemberStatus(node.status)
+                status.programVersion = node.raft.settings.applicationVersion
+                return status
+            }
+            versions.add(answers)
+        }
+        return versions
     }
 }

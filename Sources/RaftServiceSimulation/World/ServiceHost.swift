@@ -23,6 +23,7 @@ final class ServiceHost: @unchecked Sendable {
     /// The build and the version of the program at its next start.
     var build = 0
     var version: UInt32 = 0
+    var holdsVersion = false
     /// It is not started before this time; for nil, not at all.
     var startsAt: Instant?
     var defect: Defect?
@@ -31,9 +32,12 @@ final class ServiceHost: @unchecked Sendable {
 
     private unowned let world: ServiceWorld
     private var lastProcess: Process?
-    private var applied = MappedFile()
+    private var marksFile = MappedFile()
+    private var marks: ProcessMarks?
+    /// The last recorded state of each replica.
+    private var replayMarks: [Incarnation: ReplayMark] = [:]
     /// The file as it was at a trap; nil unless the process has just trapped.
-    private var appliedAtTrap: MappedFile?
+    private var marksAtTrap: MappedFile?
 
     init(_ id: NodeID, zone: String, in world: ServiceWorld) {
         machine = SimulatedMachine(id, in: world)
@@ -43,7 +47,7 @@ final class ServiceHost: @unchecked Sendable {
 
     var id: NodeID { machine.id }
     var process: Process? { lastProcess?.lifetime.isAlive == true ? lastProcess : nil }
-    var hasTrapped: Bool { appliedAtTrap != nil }
+    var hasTrapped: Bool { marksAtTrap != nil }
 
     func node(of group: Int) -> Node? { process?.nodes[world.layout.names[group]] }
 
@@ -63,18 +67,43 @@ final class ServiceHost: @unchecked Sendable {
             settings, hosts: world.addresses, configure: configure,
             machine: { [layout = world.layout] in HostedApplication(BankGroup(index: layout.index(of: $0))) })
         guard let host = machine.host, let lifetime = machine.lifetime else { return }
-        do { lastProcess = try serve(host, lifetime) } catch { world.fail("H4", "host \(id) did not start: \(error)") }
+        do {
+            try tryProgram(on: host)
+            guard !hasTrapped else { return crash(losingPower: false) }
+            lastProcess = try serve(host, lifetime)
+        } catch {
+            world.fail("H4", "host \(id) did not start: \(error)")
+        }
+    }
+
+    private var buildName: String { "\(build) \(version)" }
+
+    private func tryProgram(on host: GroupHost<Machine>) throws {
+        // The operator removes the file `applied`.
+        if world.program.replaysDifferently { replayMarks = [:] }
+        world.startingHost = self
+        defer { world.startingHost = nil }
+        try host.rehearse { replayCheck(of: $0) { _ in } }
+    }
+
+    private func replayCheck(of replica: Incarnation, save: @escaping @Sendable (ReplayMark) -> Void) -> ReplayCheck {
+        ReplayCheck(earlier: replayMarks[replica], build: buildName, fingerprint: StateFingerprint.of, save: save)
     }
 
     private func configure(_ configuration: inout Configuration) throws {
         let file = TrapFile(in: "/data", fileSystem: machine.fileSystem)
+        let marks = ProcessMarks(marksFile.memory, owner: marksFile, build: buildName, boot: [1])
+        self.marks = marks
         traps = TrapLedger(
-            try file.read(), build: "\(build) \(version)", applied: applied.marks, seed: world.random.next()
+            try file.read(), build: buildName, applied: marks.applied, scopes: marks.scopes, lastEnd: marks.lastEnd,
+            seed: world.random.next()
         ) {
             (try? file.write($0)) != nil
         }
         configuration.environment.traps = traps
+        configuration.environment.applyMarks = marks.applying
         configuration.applicationVersion = version
+        configuration.raisesClusterVersion = !holdsVersion
     }
 
     private func serve(_ host: GroupHost<Machine>, _ lifetime: ProcessLifetime) throws -> Process {
@@ -103,8 +132,13 @@ final class ServiceHost: @unchecked Sendable {
     private func makeNode(_ plan: ReplicaPlan<Machine>, _ router: BatchRouter, _ lifetime: ProcessLifetime)
         throws(RaftError) -> Node
     {
+        var configuration = plan.configuration
+        configuration.environment.replayCheck = replayCheck(of: plan.incarnation) {
+            [unowned self, replica = plan.incarnation] in
+            if !hasTrapped { replayMarks[replica] = $0 }
+        }
         let node = try Node(
-            plan.configuration, on: plan.loop,
+            configuration, on: plan.loop,
             wallClock: { [scheduler = world.scheduler] in
                 LeaderTime(sinceEpoch: .seconds(1_893_456_000) + scheduler.now)
             },
@@ -131,12 +165,20 @@ final class ServiceHost: @unchecked Sendable {
 
     // MARK: Ending
 
+    /// Stops in an orderly way.
+    func stop() {
+        marks?.scopes.explainEnd()
+        machine.host?.makeLastSnapshots { [machine] in machine.stop() }
+    }
+
     /// Does what the signal handler does. An actor cannot be interrupted, so the event goes on, but nothing of it gets
     /// out. The world then calls ``crash(losingPower:)``.
     func trap() {
-        TrapScope.noteTrap()
+        guard !hasTrapped else { return }
+        // The report may never end, as after a stack overflow within `malloc`.
+        if world.program.trap != nil, world.chance(30) { TrapScope.ofCaller?.markTrap() } else { TrapScope.noteTrap() }
         trapCount += 1
-        appliedAtTrap = MappedFile(copying: applied)
+        marksAtTrap = MappedFile(copying: marksFile)
         machine.lifetime?.isAlive = false
     }
 
@@ -145,8 +187,8 @@ final class ServiceHost: @unchecked Sendable {
         guard machine.lifetime != nil else { return }
         world.noteFault("host \(id) \(hasTrapped ? "traps" : losingPower ? "loses its power" : "is killed")")
         machine.crash(losingPower: losingPower)
-        applied = appliedAtTrap.take() ?? applied
-        if losingPower { applied = MappedFile() }
+        marksFile = marksAtTrap.take() ?? MappedFile(copying: marksFile)
+        if losingPower { marksFile = MappedFile() }
         if startsAt != nil { startsAt = world.scheduler.now + .nanoseconds(world.time(upTo: 400)) }
     }
 
@@ -164,22 +206,20 @@ final class ServiceHost: @unchecked Sendable {
         machine.fileSystem.limitCapacity(nil)
         machine.hangingStartCount = 0
         machine.isExcused = false
-        applied = MappedFile()
+        marksFile = MappedFile()
+        replayMarks = [:]
         defect = nil
     }
 }
 
-/// The memory of `AppliedMarks`, which outlasts a process but not a power failure.
-private struct MappedFile {
-    private let memory: UnsafeMutableRawPointer
-    /// Owns the memory.
-    let marks: AppliedMarks
+/// The memory of `ProcessMarks`, which outlasts a process but not a power failure.
+private final class MappedFile {
+    let memory = UnsafeMutableRawPointer.allocate(byteCount: ProcessMarks.byteCount, alignment: 8)
 
     init(copying other: MappedFile? = nil) {
-        let memory = UnsafeMutableRawPointer.allocate(byteCount: AppliedMarks.byteCount, alignment: 8)
-        memory.initializeMemory(as: UInt8.self, repeating: 0, count: AppliedMarks.byteCount)
-        if let other { memory.copyMemory(from: other.memory, byteCount: AppliedMarks.byteCount) }
-        self.memory = memory
-        marks = AppliedMarks(memory) { memory.deallocate() }
+        memory.initializeMemory(as: UInt8.self, repeating: 0, count: ProcessMarks.byteCount)
+        if let other { memory.copyMemory(from: other.memory, byteCount: ProcessMarks.byteCount) }
     }
+
+    deinit { memory.deallocate() }
 }

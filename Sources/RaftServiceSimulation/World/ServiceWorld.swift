@@ -86,8 +86,14 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     var soundHosts: [ServiceHost] { hosts.filter { $0.defect == nil } }
     func host(_ id: NodeID) -> ServiceHost { hosts[Int(id.rawValue) - 1] }
 
-    /// The host whose code is running in the current event.
-    var runningHost: ServiceHost? { scheduler.lastNode.map(host).flatMap { $0.process == nil ? nil : $0 } }
+    /// The host that is trying its program on its data, before it serves.
+    var startingHost: ServiceHost?
+
+    /// The serving host whose code is running in the current event.
+    var runningHost: ServiceHost? {
+        guard startingHost == nil, let host = scheduler.lastNode.map(host), host.process != nil else { return nil }
+        return host
+    }
 
     /// The one with the highest term, since a deposed leader may not know it yet.
     func leader(of group: Int) -> ServiceHost.Node? {
@@ -142,6 +148,17 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         let orders = transfers.map { ledger.order($0, from: sender, to: $1, amount: 1 + Int(random.next() % 1000)) }
         try clients[SimulatedBank.group(of: sender)].pay(orders, from: sender, withKey: withKey)
         return orders.map(\.number)
+    }
+
+    /// Makes one attempt at the leader, as a host's own program would.
+    func commits(_ command: BankGroup.Command, in group: Int) throws -> Bool {
+        guard let leader = leader(of: group) else { return false }
+        let isCommitted: Bool? = try result { done in
+            leader.propose(command, for: nil, options: ProposalOptions(timeout: .seconds(2))) {
+                done($0.failure == nil)
+            }
+        }
+        return isCommitted == true
     }
 
     private func payAtRandom() throws {
