@@ -66,8 +66,11 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// Removes a timer, if it is set.
     public mutating func cancelTimer(_ timer: Machine.Timer) { timers.cancel(timer) }
 
-    /// When a timer is due; nil if it is not set.
-    public func dueTime(of timer: Machine.Timer) -> LeaderTime? { timers.dueTime(of: timer) }
+    /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
+    public func dueTime(of timer: Machine.Timer) -> LeaderTime? { timers.dueTime(of: timer, ifHeld: dueTimeOfHeld) }
+
+    /// The table marks a held timer by a distant time. A program that added a delay to that would lose the timer.
+    var dueTimeOfHeld: LeaderTime? { clusterVersion >= .heldNames ? time : nil }
 
     /// Asks for work outside the cluster. The leader does it at least once, with
     /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.

@@ -37,6 +37,15 @@ struct HeldWorkTests {
         #expect(replica.machine.application.fired == ["good", "bad"])
     }
 
+    @Test("The program sees a held timer as due now")
+    mutating func dueTime() throws {
+        try replica.apply(.set("held", after: .zero))
+        try lead(with: TimerHolds(names: ["timer"]))
+        #expect(replica.machine.context.dueTime(of: "held") == replica.time)
+        replica.machine.context.clusterVersion = .standbys
+        #expect(replica.machine.context.dueTime(of: "held") == .trapped)
+    }
+
     @Test("A held effect takes no slot and uses up no attempt")
     mutating func effects() {
         let ids = (0..<3).map { EffectID(index: 1, number: $0) }

@@ -54,7 +54,7 @@ public struct ActorContext<Target: ReplicatedActor> {
         hasRequests = true
     }
 
-    /// When a timer is due; nil if it is not set.
+    /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
     public func dueTime(of timer: Target.Timer) -> LeaderTime? {
         if let change = timers.last(where: { $0.timer == timer }) { return change.due }
         return earlierDueTime?(timer)

@@ -89,8 +89,8 @@ extension ActorTable {
     private static func showTimers<Service, Target>(
         of outer: Context<Service>, to context: inout ActorContext<Target>, birth: UInt64
     ) {
-        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id)] in
-            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0))
+        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id), now = outer.dueTimeOfHeld] in
+            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0), ifHeld: now)
         }
     }
 

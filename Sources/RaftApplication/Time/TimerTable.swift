@@ -54,6 +54,12 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
         return index.withLock { $0.places[timer]?.due }
     }
 
+    /// - Parameter substitute: Stands for the time that marks a held timer, unless it is nil.
+    func dueTime(of timer: Timer, ifHeld substitute: LeaderTime?) -> LeaderTime? {
+        guard let due = dueTime(of: timer) else { return nil }
+        return due.isHeld ? substitute ?? due : due
+    }
+
     /// Decodes all timers that a snapshot has brought. Prefer one of the narrower forms.
     var records: [Record] { records(in: queue.rows) }
     var heldRecords: [Record] { records(in: queue.heldRows) }
