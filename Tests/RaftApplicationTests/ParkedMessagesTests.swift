@@ -209,10 +209,10 @@ struct ParkedMessagesTests {
         #expect(leader.machine.application[Clerk.self, "a"]?.heard == [1] && leader.states == [])
     }
 
-    @Test("Neither a failure nor a reply reaches the successor of a removed actor", arguments: [true, false])
-    func successor(isRefused: Bool) throws {
+    @Test("A failure does not reach the successor of a removed actor, and can be retried")
+    func successor() throws {
         let leader = Leader()
-        if isRefused { refuseMessages(at: leader) }
+        refuseMessages(at: leader)
         try leader.send(Clerk.Ask(), to: "a")
         try leader.send(Clerk.Leave(), to: "a")
         try leader.send(Clerk.Leave(isFinal: false), to: "a")
@@ -220,12 +220,16 @@ struct ParkedMessagesTests {
         #expect(leader.store.parked.all.map { $0.reason.contains("was removed") } == [true])
         try leader.endHolds()
         try leader.order(.retry, .all)
-        #expect(leader.machine.application[Clerk.self, "a"]?.heard == [] && leader.states == [.undelivered])
+        #expect(leader.diary(of: "b") == ["hello from a"] && leader.states == [])
+    }
 
-        // Without a successor, a reply creates its receiver again.
+    @Test("All replies to a removed actor arrive, although the first one creates it again")
+    func lateReplies() throws {
+        let leader = Leader()
+        for _ in 0..<3 { try leader.send(Clerk.Ask(), to: "a") }
         try leader.send(Clerk.Leave(), to: "a")
-        try leader.order(.retry, .all)
-        #expect(leader.machine.application[Clerk.self, "a"]?.heard == [1] && leader.states == [])
+        try leader.settle()
+        #expect(leader.machine.application[Clerk.self, "a"]?.heard == [1, 2, 3] && leader.states == [])
     }
 
     @Test("One actor with too many parked messages takes no new work, and only several make their group refuse all")

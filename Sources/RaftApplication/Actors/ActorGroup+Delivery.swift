@@ -41,8 +41,7 @@ extension ActorGroup {
         guard message.wantsReply else { return }
         let answer = AddressedMessage(
             purpose: .reply, sender: message.receiver, receiver: message.sender,
-            name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...],
-            history: MessageHistory(causedAt: message.history.sentAt))
+            name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...])
         context.messageStore.enqueue(answer, on: route, in: stamp)
     }
 }

@@ -6,7 +6,7 @@ internal import Raft
 struct MessageHistory: Equatable, Sendable {
     /// The entry that has first sent the message. Zero while the position on its route says that.
     var sentAt = LogIndex.zero
-    /// For a reply or a returned message, the entry in which its receiver has sent the cause. An actor that was created
+    /// For a returned message, the entry in which its receiver has sent the cause. An actor that was created
     /// later is not the one that has sent it. Zero if it is not known.
     var causedAt = LogIndex.zero
     /// For a returned message, the encoded one that could not be delivered, so that it can be sent again. It lacks the
