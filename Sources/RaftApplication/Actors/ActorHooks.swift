@@ -33,6 +33,8 @@ struct ActorValue {
     let kind: String
     let id: String
     let value: any Encodable
+
+    var address: ActorAddress { ActorAddress(kind: kind, id: id) }
 }
 
 extension ActorGroup {

@@ -6,7 +6,7 @@ public import Raft
 public struct EffectID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The entry that has asked for the effect.
     public let index: LogIndex
-    /// Counts the effects of that entry, from 0.
+    /// Counts the effects of that entry, from 0. For the timers of actors, each actor begins at a number of its own.
     public let number: UInt32
 
     /// Orders effects as they were requested.

@@ -27,6 +27,23 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
         count += 1
     }
 
+    /// Gives each effect of the newest entry the number that it wants, or the next free one. Those that want the same
+    /// number keep their order.
+    mutating func renumber(ofLastEntry index: LogIndex, wanted: (Effect) -> UInt32) {
+        let start = firstOffset(below: slots.count) { slots[$0].id.index >= index }
+        guard start < slots.count else { return }
+        let groups = Dictionary(grouping: slots[start...].compactMap(\.effect), by: wanted)
+        slots.removeSubrange(start...)
+        var number: UInt32 = 0
+        for (first, effects) in groups.sorted(by: { $0.key < $1.key }) {
+            number = max(number, first)
+            for effect in effects {
+                slots.append((EffectID(index: index, number: number), effect))
+                number += 1
+            }
+        }
+    }
+
     mutating func remove(_ id: EffectID) {
         guard self[id] != nil else { return }
         slots[position(after: id) - 1].effect = nil

@@ -119,10 +119,11 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     private mutating func keepUp(
         done: [EffectID], holds: TimerHolds, noting part: ((@Sendable () -> TrapSubject)?) -> Void
     ) throws {
-        context.effects.finish(done, of: Machine.self)
+        context.finishEffects(done)
         if context.clusterVersion >= .upkeepOfKeys { context.keys.forget(through: context.now) }
         // A timer that is set now waits for the next entry, so none can keep this one from ending.
         let mark = context.timers.mark
+        var isolation = TimerIsolation(for: context)
         for _ in 0..<Self.maximumTimersPerEntry {
             guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
             part { TrapSubject(timer: timer, of: Machine.self) }
@@ -131,8 +132,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
                 context.timers.set(timer, at: .trapped)
                 continue
             }
+            isolation?.prepare(&context, for: timer)
             do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
         }
+        isolation?.finish(&context)
     }
 
     // MARK: Snapshots

@@ -85,14 +85,14 @@ extension ApplicationContext {
                 timers.set(record.timer, at: LeaderTime(nanoseconds: record.due) + (to - from))
             }
         case .passedUpkeep(let done, let ids):
-            try finishEffects(done)
+            try finishEffects(encoded: done)
             // From that version on, the next entry for timers names the holds.
             guard clusterVersion < .heldNames else { return }
             for record in timers.records(dueThrough: now) where ids.contains(ShownValue(record.timer).id) {
                 timers.set(record.timer, at: .trapped)
             }
         case .skippedUpkeep(let done):
-            try finishEffects(done)
+            try finishEffects(encoded: done)
             let mark = timers.mark
             for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
                 guard let timer = timers.takeDue(at: now, setBefore: mark) else { break }
@@ -101,12 +101,12 @@ extension ApplicationContext {
         }
     }
 
-    private mutating func finishEffects(_ done: [UInt8]) throws {
+    private mutating func finishEffects(encoded done: [UInt8]) throws {
         var ids = ByteReader(done[...], of: "skipped entry")
         var report: [EffectID] = []
         while !ids.rest.isEmpty {
             report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
         }
-        effects.finish(report, of: Machine.self)
+        finishEffects(report)
     }
 }

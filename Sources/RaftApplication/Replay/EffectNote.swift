@@ -63,14 +63,18 @@ extension PendingEffects {
     }
 
     /// Forgets the effects of a ``report(_:through:of:)``.
-    mutating func finish<Machine: Application>(_ report: [EffectID], of machine: Machine.Type)
+    ///
+    /// - Parameter isolatesActors: whether an effect that differs from the leader's may only be taken for one of its own actor.
+    mutating func finish<Machine: Application>(
+        _ report: [EffectID], of machine: Machine.Type, isolatesActors: Bool = false
+    )
     where Machine.Effect == Effect {
         for (at, id) in report.enumerated() {
             switch (EffectNote(id), at + 1 < report.count ? EffectNote(report[at + 1]) : nil) {
             case (.settled(let range), _): for id in ids(ofEntries: range) { remove(id) }
             case (.described, _): break
             case (nil, .described(let content, let kind, let isUnique)):
-                finish(id, content, kind, isUnique: isUnique, of: machine)
+                finish(id, content, kind, isUnique: isUnique, isolatesActors: isolatesActors, of: machine)
             case (nil, _): remove(id)
             }
         }
@@ -96,7 +100,8 @@ extension PendingEffects {
 
     /// Removes the effect of the same entry that the leader has meant. A second report of it must change nothing.
     private mutating func finish<Machine: Application>(
-        _ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool, of machine: Machine.Type
+        _ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool, isolatesActors: Bool,
+        of machine: Machine.Type
     ) where Machine.Effect == Effect {
         if contentHash(id) == content { return remove(id) }
         let candidates = [id] + ids(ofEntries: id.index.rawValue...id.index.rawValue)
@@ -105,9 +110,18 @@ extension PendingEffects {
             if isUnique, let same { remove(same) }
             return
         }
-        guard let meant = same ?? candidates.first(where: { hashes($0, of: machine)?.kind == kind }) else { return }
+        let actors = isolatesActors ? Machine.actorHooks : nil
+        let owner = actors?.effect(other).address
+        let own = candidates.filter { candidate in self[candidate].flatMap { actors?.effect($0).address } == owner }
+        guard let meant = same ?? own.first(where: { hashes($0, of: machine)?.kind == kind }) else { return }
         replace(meant, with: other)
         remove(id)
+    }
+}
+
+extension ApplicationContext {
+    mutating func finishEffects(_ report: [EffectID]) {
+        effects.finish(report, of: Machine.self, isolatesActors: clusterVersion >= .isolatedTimers)
     }
 }
 
