@@ -39,10 +39,14 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         // The rules for timers, keys and messages depend on it.
         configuration.environment.wantedVersion = .newest
         configuration.environment.isApplication = true
-        configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { command, _, _ in
-            switch command.content {
-            case .bare, .command: nil
-            case .upkeep, .repair, .messages: "only the leader fires timers, finishes effects and delivers messages"
+        let pressure = MessagePressure()
+        configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { entry, _, _ in
+            switch entry.content {
+            case .bare(let command), .command(let command, _, _):
+                if let refusal = pressure.refusal(of: command, for: Machine.self) { throw refusal }
+                return nil
+            case .upkeep, .repair, .messages:
+                return "only the leader fires timers, finishes effects and delivers messages"
             }
         }
         // Commands that travel in a group would get no time.
@@ -55,7 +59,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
             raft.attachment.withLock { $0 = waiters }
         }
         state = raft.state.part { $0.application }
-        duties = Duties(raft, clock, configuration, logger: logger)
+        duties = Duties(raft, clock, configuration, pressure: pressure, logger: logger)
     }
 
     /// The current status of the node.
@@ -94,7 +98,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     }
 
     /// Why the messages that are parked in this leader's group leave no room for a command; nil if they do.
-    package func backlogRefusal(of command: Machine.Command) -> RaftError? { duties.receiver?.refusal(of: command) }
+    package func backlogRefusal(of command: Machine.Command) -> RaftError? {
+        duties.receiver?.pressure.refusal(of: command, for: Machine.self)
+    }
 
     /// Proposes a client's commands. The replies are the program's own outputs.
     package func propose(

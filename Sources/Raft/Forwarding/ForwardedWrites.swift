@@ -58,7 +58,7 @@ final class ForwardedWrites<Machine: StateMachine>: Sendable {
         func decode() throws {
             let command = try Machine.Command(decoding: bytes)
             if let feature = command.requiredFeature { try admit(feature) }
-            if let reason = check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
+            if let reason = try check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
         }
         guard let dataForm else { return try decode() }
         // In this form, the leader learns whether the command needs the next version. Its sender has checked the current one.

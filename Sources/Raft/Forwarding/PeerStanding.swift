@@ -26,8 +26,8 @@ package enum PeerStanding: Sendable {
 
 /// Lets a leader compare a forwarded command with the member and the caller that it comes from.
 package final class ForwardCheck<Command>: Sendable {
-    /// Returns the reason to refuse the command; nil to accept it.
-    package typealias Refusal = @Sendable (Command, ForwardRequest, PeerStanding) -> String?
+    /// Returns why the sender may not propose the command; nil if it may. Throws if the command is held.
+    package typealias Refusal = @Sendable (Command, ForwardRequest, PeerStanding) throws -> String?
 
     let refusal: Refusal
     package init(_ refusal: @escaping Refusal) { self.refusal = refusal }

@@ -37,15 +37,16 @@ struct BatchAdmission<Machine: Application>: Sendable {
         let slowMessages: [MessageRoute: SlowMessage]
     }
 
-    let pressure = MessagePressure()
+    let pressure: MessagePressure
     private let actors: ActorHooks<Machine>
     private let maximumCommandBytes: Int
     /// The last message of each route that took long to check. A slow check makes this member hand its leadership over.
     /// If nobody remembered the result, each leader would do so in each attempt.
     private let slowMessages = Locked<[MessageRoute: SlowMessage]>([:])
 
-    init(_ actors: ActorHooks<Machine>, maximumCommandBytes: Int) {
+    init(_ actors: ActorHooks<Machine>, pressure: MessagePressure, maximumCommandBytes: Int) {
         self.actors = actors
+        self.pressure = pressure
         self.maximumCommandBytes = maximumCommandBytes
     }
 

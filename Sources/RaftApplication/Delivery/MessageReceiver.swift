@@ -28,22 +28,17 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
     private let currentTransport = Locked<(any BatchTransport)?>(nil)
     private let currentPause = Locked(Pause())
 
-    init(_ node: RaftNode<HostedApplication<Machine>>, _ actors: ActorHooks<Machine>, maximumCommandBytes: Int) {
+    init(
+        _ node: RaftNode<HostedApplication<Machine>>, _ actors: ActorHooks<Machine>, pressure: MessagePressure,
+        maximumCommandBytes: Int
+    ) {
         self.node = node
         self.maximumCommandBytes = maximumCommandBytes
         batchLimit = BatchLimit { [loop = node.loop] in loop.now }
-        admission = BatchAdmission(actors, maximumCommandBytes: maximumCommandBytes)
+        admission = BatchAdmission(actors, pressure: pressure, maximumCommandBytes: maximumCommandBytes)
     }
 
     var pressure: MessagePressure { admission.pressure }
-
-    /// Why this leader has no room for a client's message; nil if it has.
-    func refusal(of command: Machine.Command) -> RaftError? {
-        guard let level = pressure.level, let actor = Machine.actorHooks?.receiver(command),
-            let reason = level.parking.refusal(ofWorkFor: actor)
-        else { return nil }
-        return RaftError(.invalidConfiguration, reason, isHeld: true)
-    }
 
     var transport: (any BatchTransport)? {
         get { currentTransport.withLock { $0 } }

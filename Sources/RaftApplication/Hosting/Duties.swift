@@ -56,7 +56,7 @@ final class Duties<Machine: Application>: Sendable {
     private let logger: Logger
     private let state = Locked(State())
 
-    init(_ node: Node, _ clock: NodeTime, _ settings: Configuration, logger: Logger) {
+    init(_ node: Node, _ clock: NodeTime, _ settings: Configuration, pressure: MessagePressure, logger: Logger) {
         self.node = node
         self.clock = clock
         self.logger = logger
@@ -65,7 +65,7 @@ final class Duties<Machine: Application>: Sendable {
         version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 64, 1), 1000)
         receiver = Machine.actorHooks.map {
-            MessageReceiver(node, $0, maximumCommandBytes: settings.maximumCommandBytes)
+            MessageReceiver(node, $0, pressure: pressure, maximumCommandBytes: settings.maximumCommandBytes)
         }
         sender = receiver.map { MessageSender(node, beside: $0, logger: logger) }
         receiver?.onResume.set { [weak self] in self?.lookSoon() }
@@ -188,8 +188,7 @@ final class Duties<Machine: Application>: Sendable {
     private func act(on context: ApplicationContext<Machine>) {
         guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
         let traps = node?.traps
-        let holds = traps.map(followHolds)
-        let timerHolds = context.clusterVersion >= .heldNames ? holds : nil
+        let timerHolds = context.timerHolds(adding: traps.map(followHolds))
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {

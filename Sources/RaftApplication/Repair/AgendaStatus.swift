@@ -33,7 +33,7 @@ package struct AgendaStatus: Sendable {
         }
         if heldTimerCount > 0 {
             lines.append(
-                "timers that are held after a trap or a skipped entry: \(heldTimerCount); see `raft timer list`")
+                "timers that are held: \(heldTimerCount); see `raft timer list`")
         }
         return lines
     }

@@ -27,8 +27,9 @@ extension AgendaView {
         // One that has trapped comes first, because others may wait for it.
         let parked = store.parked.all.sorted { $0.wasLeftOut == $1.wasLeftOut ? $0.id < $1.id : $0.wasLeftOut }
         items += parked.prefix(limit).compactMap { work(for: $0) }
+        let timerReason = store.parked.usage.excess.isEmpty ? "held" : "held, or too many messages wait"
         items += timers(limit: min(limit, context.timers.heldCount)).map {
-            WaitingWork(kind: .timer, id: $0.id, text: $0.value, reason: "held after a trap or a skipped entry")
+            WaitingWork(kind: .timer, id: $0.id, text: $0.value, reason: timerReason)
         }
         items += effects.prefix(limit).map { id, reason in
             WaitingWork(kind: .effect, id: "\(id)", text: ShownValue(context.effects[id]).text, reason: reason)

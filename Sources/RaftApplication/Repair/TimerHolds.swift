@@ -6,11 +6,14 @@ struct TimerHolds: Codable, Equatable, Sendable {
     var keys: Set<String> = []
     /// Each is a `TrapSubject.family`.
     var names: Set<String> = []
+    /// The actors with too many parked messages, to which their timers could add without end. Nil if there are none.
+    var full: ParkingUsage.Excess?
 
-    var isEmpty: Bool { keys.isEmpty && names.isEmpty }
+    var isEmpty: Bool { keys.isEmpty && names.isEmpty && full == nil }
 
     func contains<Machine: Application>(_ timer: Machine.Timer, of _: Machine.Type) -> Bool {
-        guard !isEmpty else { return false }
+        if let full, let actor = Machine.actorHooks?.timer(timer).address, full.contains(actor) { return true }
+        guard !keys.isEmpty || !names.isEmpty else { return false }
         let subject = TrapSubject(timer: timer, of: Machine.self)
         return keys.contains(subject.key) || names.contains(subject.family)
     }
@@ -25,6 +28,15 @@ extension TimerHolds {
 }
 
 extension ApplicationContext {
+    /// What a leader with this state and these holds puts into an entry for timers; nil if entries cannot name holds.
+    func timerHolds(adding holds: TimerHolds?) -> TimerHolds? {
+        guard clusterVersion >= .heldNames else { return nil }
+        var holds = holds ?? TimerHolds()
+        let excess = messageStore.parked.usage.excess
+        if !excess.isEmpty { holds.full = excess }
+        return holds
+    }
+
     /// Makes the timers due whose hold has ended.
     mutating func resumeTimers(except holds: TimerHolds) {
         for record in timers.heldRecords where record.due == LeaderTime.trapped.nanoseconds {

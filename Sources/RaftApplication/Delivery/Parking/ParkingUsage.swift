@@ -1,17 +1,20 @@
 /// How much of the room for parked messages is used, and for which actors. Pure.
 ///
-/// A message that is acknowledged is parked whatever the limits. They only make the leader refuse new work.
+/// A message that is acknowledged is parked whatever the limits. They only make the leader refuse new messages,
+/// and hold timers.
 struct ParkingUsage: Sendable {
-    /// The actors that take no new work.
-    struct Excess: Equatable {
+    /// The actors that take no new work. Entries for timers depend on the names of its properties.
+    struct Excess: Codable, Equatable {
         /// By ``ActorAddress/stableHash``.
         var actors: Set<UInt64> = []
         var isOfGroup = false
 
         var isEmpty: Bool { actors.isEmpty && !isOfGroup }
 
+        func contains(_ actor: ActorAddress) -> Bool { isOfGroup || actors.contains(actor.stableHash) }
+
         func refusal(ofWorkFor actor: ActorAddress) -> String? {
-            guard !isEmpty, isOfGroup || actors.contains(actor.stableHash) else { return nil }
+            guard !isEmpty, contains(actor) else { return nil }
             let owner = isOfGroup ? "in the receiver's group" : "for the receiver"
             return "too many held or undelivered messages wait \(owner); see `raft held list`"
         }
