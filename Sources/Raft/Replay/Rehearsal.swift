@@ -13,6 +13,10 @@ package struct Rehearsal<Machine: StateMachine> {
         self.replay = replay
         self.settings = settings
         self.logger = logger
+        // Such a build has served before, so this is a rollback. It would trap again at the entries that its fix has applied.
+        if settings.environment.traps?.hasHeldOwnBuild == true {
+            self.settings.environment.rehearsesRecentEntries = false
+        }
         self.settings.environment.traps = nil
         self.settings.environment.applyMarks = nil
         self.settings.environment.replayCheck = nil
@@ -43,6 +47,9 @@ package struct Rehearsal<Machine: StateMachine> {
         guard mark.version <= settings.applicationVersion else { return }
         let base = replay.oldest(notBefore: origin)
         guard base != replay.newest, replay.isIntact(base) else { return }
+        logger?.notice(
+            "\(settings.cluster): replaying recent entries of another build. If the process ends here, this build traps at one of them; start the other one, or remove the file `applied` to skip this check"
+        )
         var settings = settings
         settings.environment.replayCheck = ReplayCheck(
             earlier: mark, build: check.build, fingerprint: check.fingerprint, save: { _ in })

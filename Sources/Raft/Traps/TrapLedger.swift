@@ -69,6 +69,9 @@ package final class TrapLedger: Sendable {
     package var isHolding: Bool { holdsAny.load(ordering: .acquiring) }
     package var held: [Trap] { isHolding ? all.filter(isHeld) : [] }
 
+    /// Whether this build has ever caused a hold, as far as the ledger remembers.
+    var hasHeldOwnBuild: Bool { all.contains { $0.build == build && $0.state != .suspected } }
+
     /// The holds of names, and then those of single calls, each once.
     package var listed: [Trap] {
         let held = held
@@ -99,6 +102,8 @@ package final class TrapLedger: Sendable {
     }
 
     /// Holds a name for an operator, as if it had trapped for three actors.
+    ///
+    /// A rise of the version alone does not end it: unlike a trap, the reason would not bring the hold back.
     package func hold(_ activity: TrapSubject.Activity, named name: String) -> Trap {
         let subject = TrapSubject(activity, name: name, because: "an operator has asked for that")
         let trap = Trap(number: drawNumber(), cluster: "", build: build, subject: subject, state: .shared)

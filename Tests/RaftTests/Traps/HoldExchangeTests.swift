@@ -58,6 +58,8 @@ struct HoldExchangeTests {
         #expect(holderCount == 0)
         try hosts[2].restart(build: "a")
         #expect(holderCount == 1)
+        // That spares it the rehearsal of entries at which it would trap.
+        #expect(hosts.map(\.traps.ledger.hasHeldOwnBuild) == [false, false, true])
         settle()
         #expect(holderCount == 3)
     }
