@@ -11,6 +11,9 @@ struct HeldAdd: AsyncParsableCommand {
     enum Kind: String, CaseIterable, ExpressibleByArgument {
         case message, query, timer, effect
 
+        /// `raft held list` calls a message a command.
+        init?(argument: String) { self.init(rawValue: argument == "command" ? "message" : argument) }
+
         var activity: TrapSubject.Activity {
             switch self {
             case .message: .command

@@ -102,10 +102,10 @@ struct HeldDrop: AsyncParsableCommand {
             return try Group.say("dropped \(ByteText.legible(id))", options)
         }
         let item = try await HeldTable(options).item(id)
-        guard item.kind == "effect" || item.kind == "timer" else {
+        guard item.kind == "effect" || item.kind == "timer", !item.key.isEmpty else {
             throw Failure(
                 .refused,
-                "\(id) is no effect or timer; `raft held retry \(id)` ends the hold, and `raft held list` has the ids of the messages that wait for it"
+                "\(id) is no single effect or timer; `raft held retry \(id)` ends the hold, and `raft held list` has the ids of the work that waits for it"
             )
         }
         try await HeldTable.repair(
