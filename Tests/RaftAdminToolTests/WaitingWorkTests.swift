@@ -14,6 +14,11 @@ struct WaitingWorkTests {
         #expect(["8c1f02ab", "", "/", "a/b"].allSatisfy { WaitingWorkID($0) == nil })
     }
 
+    @Test("A hold can be added with the kind that the list shows", arguments: HeldAdd.Kind.allCases)
+    func kinds(kind: HeldAdd.Kind) {
+        #expect(HeldAdd.Kind(argument: "\(kind.activity)") == kind)
+    }
+
     @Test("It counts what it does not show, names silent groups, and ignores the timers that an older leader lists")
     func table() {
         func list(kind: String) -> ListAgendaResponse {

@@ -214,6 +214,22 @@ struct MessageBatchTests {
         }
     }
 
+    private func error(ofForwarding command: ActorGroup<Inboxes>.Command, to node: ApplicationNode<ActorGroup<Inboxes>>)
+        -> RaftError?
+    {
+        var payload: [UInt8] = []
+        HostedCommand(.command(command, .unstamped, caller: nil), requiredVersion: 0).encode(into: &payload)
+        let request = ForwardRequest(
+            sender: 2, id: 1, kind: .command, onlyInTerm: nil, timeout: nil, caller: nil, payload: payload)
+        let writes = ForwardedWrites<HostedApplication<ActorGroup<Inboxes>>>(node.raft.settings, traps: nil)
+        do {
+            _ = try writes.proposal(request, from: .voter, admitting: { _ in }, { _ in })
+            return nil
+        } catch {
+            return error
+        }
+    }
+
     @Test("An actor with too many parked messages refuses its clients until there is room")
     func fullList() async throws {
         try await leader { node, inbox in
@@ -224,6 +240,7 @@ struct MessageBatchTests {
             try await eventually("the limit", limit: Self.patience) { node.backlogRefusal(of: command) != nil }
             let refusal = await #expect(throws: RaftClientError.self) { try await inbox.send(Note(isSlow: false)) }
             #expect(refusal?.reason == .held)
+            #expect(error(ofForwarding: command, to: node)?.isHeld == true)
             try await node.send(Note(isSlow: false), to: "b")
 
             try await drop("undelivered", at: node)

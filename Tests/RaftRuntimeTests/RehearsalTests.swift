@@ -2,6 +2,8 @@ import RaftRuntime
 import TestSupport
 import Testing
 
+@testable import Raft
+
 private protocol TillRelease: Sendable {
     static var fee: Int { get }
     static var bonus: (@Sendable () -> Int)? { get }
@@ -38,7 +40,8 @@ struct RehearsalTests {
 
     /// Starts the node, pays ten, and stops it cleanly. Only version 1 is raised to.
     @discardableResult
-    private func pay<Release: TillRelease>(_: Release.Type, version: UInt32, accepts: Bool = false) async throws -> Int
+    private func pay<Release: TillRelease>(_: Release.Type, version: UInt32, accepts: Bool = false, traps: Bool = false)
+        async throws -> Int
     {
         let configure: (inout Configuration) -> Void = {
             RuntimeLab.quick(&$0)
@@ -53,6 +56,7 @@ struct RehearsalTests {
         ) { node in
             try await node.until { _ in true }
             try await node.raft.until { $0.role == .leader && $0.applicationVersion >= 1 }
+            if traps { _ = node.raft.traps?.record(TrapSubject(.query, key: "q", text: "a query"), at: nil) }
             return try await node.propose(.init(amount: 10))
         }
     }
@@ -64,6 +68,13 @@ struct RehearsalTests {
         #expect(error?.message.contains("differs in: total") == true)
         let total = try await pay(PlainFix.self, version: 2, accepts: true)
         #expect(try await pay(PlainFix.self, version: 3) == total + 9)
+    }
+
+    @Test("A build that has trapped here before does not replay the entries of another")
+    func rollback() async throws {
+        // To the ledger, all releases of this test are one build.
+        try await pay(PlainFix.self, version: 1, traps: true)
+        #expect(try await pay(Original.self, version: 2) == 17)
     }
 
     @Test("A faulty migration is refused while the earlier release still starts, and a rehearsal changes no state")
