@@ -1,3 +1,4 @@
+import RaftSimulation
 import Testing
 
 @testable import Raft
@@ -71,6 +72,23 @@ struct HeldWorkTests {
         context.effects.append("", id)
         try context.apply(.passedGiveUp(id))
         #expect((context.effects[id] != nil) == (version == .heldNames))
+    }
+
+    @Test("Below cluster version 5, messages whose name is held stay with their sender until the hold ends")
+    func heldNameInOldGroup() throws {
+        let ledger = TrapLedger([], build: "a", applied: nil, seed: 1, save: { _ in true })
+        let cluster = try TestCluster(Loft.self, nodeCount: 1) {
+            $0.raisesClusterVersion = false
+            $0.environment.traps = ledger
+        }
+        _ = ledger.hold(.command, named: "pigeon/word")
+        try cluster.send(Pigeon.Fly.tell(["hello"], to: "b"), to: "a")
+        try cluster.advance(by: .seconds(3))
+        let backlog = try cluster.send(Pigeon.Fly.tell([], to: "b"), to: "a")
+        #expect(backlog == 1)
+        _ = ledger.release(nil)
+        try cluster.deliverMessages()
+        #expect(try cluster.read(Pigeon.Diary(), of: "b") == ["hello from a"])
     }
 
     @Test("The name of an application's command is its case")

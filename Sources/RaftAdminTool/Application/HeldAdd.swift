@@ -32,7 +32,23 @@ struct HeldAdd: AsyncParsableCommand {
         guard !name.isEmpty else { throw ValidationError("the name is empty") }
     }
 
+    /// On hosts, one group stands for all: they rise together, and a hold is urgent.
+    private func clusterVersion() async throws -> UInt64 {
+        let table = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1) }
+        return try await options.withAdmin(saysWaiting: false, inGroup: table?.rows.first?.replica.group) {
+            ClusterVersionView(try await Status.gatherOnce($0, $1)).version
+        }
+    }
+
     func run() async throws {
+        let needed = ClusterVersion.heldNames.rawValue
+        // Traps may keep the members from telling their version, and must not prevent the hold.
+        if kind == .timer, let version = try? await clusterVersion(), version < needed {
+            throw Failure(
+                .refused,
+                "holding timers needs cluster version \(needed), and the cluster has version \(version); raise it first (raft cluster version \(needed)). Then no older release of swift-raft can be started on its data"
+            )
+        }
         let id = Trap.id(of: TrapSubject(kind.activity, name: name, because: ""), in: "")
         let table = try await HeldTable(options, asking: HeldRequest(holding: kind.activity, named: name))
         guard let row = table.rows.first(where: { $0.item.id == id }) else {

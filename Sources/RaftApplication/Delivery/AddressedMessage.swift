@@ -55,6 +55,11 @@ struct AddressedMessage: Sendable {
         return traps.refusal(of: subject, ignoresHangs: true).map { ($0, false) }
     }
 
+    /// Whether its name is held for all actors.
+    func isHeldByName(in traps: ReplicaTraps?) -> Bool {
+        traps?.refusal(of: TrapSubject(.command, name: subject.family, because: ""), ignoresHangs: true) != nil
+    }
+
     func returned(because reason: String) -> AddressedMessage {
         AddressedMessage(
             purpose: .returned, sender: receiver, receiver: sender, name: name, body: purpose == .message ? body : [],
