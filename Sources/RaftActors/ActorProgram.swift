@@ -33,8 +33,8 @@ extension ActorProgram {
     /// Returns at once.
     public static func run(on host: ActorHost<Self>) async throws {}
 
-    /// Logs to standard error, in the format of `raft serve`.
-    public static func bootstrapLogging() { LoggingSystem.bootstrap { _ in StandardErrorLog() } }
+    /// Logs to standard error, as `--log-level` and `--log-format` say.
+    public static func bootstrapLogging() { LoggingSystem.bootstrap { StandardErrorLog(label: $0) } }
 
     /// Runs the command that the process's arguments name, and exits with one of the codes of `raft`.
     ///

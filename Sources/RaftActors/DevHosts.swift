@@ -2,7 +2,7 @@ internal import RaftCommandLine
 
 /// The hosts of a program's `dev` command.
 struct DevHosts: SupervisedCluster {
-    static let inherited = ["RAFT_ELECTION_TIMEOUT", "RAFT_HEARTBEAT", "RAFT_HOLD_CLUSTER_VERSION"]
+    static let inherited = ["RAFT_ELECTION_TIMEOUT", "RAFT_HEARTBEAT", "RAFT_HOLD_CLUSTER_VERSION", "RAFT_LOG_LEVEL"]
 
     let layout: DevLayout
     let groupCount: Int

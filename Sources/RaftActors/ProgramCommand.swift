@@ -9,7 +9,9 @@ struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
             DevCommand<Program>.self, ServeCommand<ServedHost<Program>>.self, ActorCommand<Program>.self,
         ]
         return CommandConfiguration(
-            commandName: programName, discussion: Failure.exitCodeHelp,
+            commandName: programName, abstract: "Run and call a service of replicated actors.",
+            discussion: Failure.exitCodeHelp,
+            version: "service version \(Program.version), swift-raft \(Release.description)",
             subcommands: usual.filter { !own.contains($0._commandName) } + Program.commands)
     }
 

@@ -23,8 +23,7 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         let settings = process
         let node = settings.node
         let signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
-        Program.bootstrapLogging()
-        let logger = Logger(label: "raft")
+        let logger = plan.log.start(Program.bootstrapLogging)
         for warning in SettingValues.misspelled(Console.variableNames, for: kind, program: programName) {
             logger.warning("\(warning)")
         }

@@ -52,7 +52,7 @@ enum EtcdFlags {
         ),
         (["listen-metrics-urls"], "use `--metrics HOST:PORT`, and `--health` for probes"),
         (["enable-distributed-tracing"], "use `--trace FILE`"),
-        (["logger", "log-outputs", "log-level", "log-format"], "omit it: the log goes to standard error"),
+        (["logger", "log-outputs"], "omit it: the log goes to standard error"),
         (["pre-vote", "strict-reconfig-check"], "omit it: this is always on"),
         (
             ["initial-corrupt-check", "corrupt-check-time", "compact-hash-check-enabled"],

@@ -27,8 +27,7 @@ enum ServedNode: ServedProcess {
     static func run(_ values: SettingValues) async throws {
         let plan = try ServePlan(kind, values)
         let settings = plan.process
-        LoggingSystem.bootstrap { _ in StandardErrorLog() }
-        let logger = Logger(label: "raft")
+        let logger = plan.log.start { LoggingSystem.bootstrap { StandardErrorLog(label: $0) } }
         for warning in SettingValues.misspelled(Console.variableNames, for: kind) {
             logger.warning("\(warning)")
         }

@@ -1,4 +1,5 @@
 internal import Dispatch
+internal import Logging
 internal import Raft
 internal import RaftPlatform
 
@@ -103,6 +104,8 @@ package enum Console {
     /// Prints a message to standard error. An empty message prints nothing.
     package static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
         guard !message.isEmpty else { return }
+        // The reason for which a server ends is the line that a collector of its log needs most.
+        guard LogSettings.current.format == .text else { return Logger(label: "raft").critical("\(message)") }
         LogOutput.standardError.flush()
         // A failed write to standard error cannot be reported anywhere.
         _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))

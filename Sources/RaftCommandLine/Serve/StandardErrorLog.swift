@@ -8,10 +8,12 @@ package import Logging
 
 /// Logs to standard error, one line for each event: time, level, message and metadata.
 package struct StandardErrorLog: LogHandler {
-    package var logLevel = Logger.Level.info
+    package var logLevel = LogSettings.current.level ?? .info
     package var metadata: Logger.Metadata = [:]
+    private let label: String
+    private let format = LogSettings.current.format
 
-    package init() {}
+    package init(label: String) { self.label = label }
 
     package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
@@ -19,17 +21,32 @@ package struct StandardErrorLog: LogHandler {
     }
 
     package func log(event: LogEvent) {
-        let extra = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
-        let fields = extra.map { " \($0.key)=\($0.value)" }.joined()
-        let line = Self.line(at: .now, event.level, "\(event.message)\(fields)")
+        let line = line(of: event, at: .now, as: format)
         // Notices include audit records and the last line of a process.
         let mayDefer = event.level <= .info || event.level == .warning
         LogOutput.standardError.write(Console.printable(line + "\n", color: false), mayDefer: mayDefer)
     }
 
+    func line(of event: LogEvent, at time: Date, as format: LogSettings.Format) -> String {
+        let extra = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
+        guard format == .json else {
+            return Self.line(
+                at: time, event.level, "\(event.message)" + extra.map { " \($0.key)=\($0.value)" }.joined())
+        }
+        let fields: [JSON.Field] = [
+            JSON.Field("time", .string(Self.stamp(time))), JSON.Field("level", .string(event.level.rawValue)),
+            JSON.Field("label", .string(label)), JSON.Field("message", .string(event.message.description)),
+            JSON.Field("metadata", .object(extra.map { JSON.Field($0.key, .string($0.value.description)) })),
+        ]
+        return JSON.object(fields).text
+    }
+
     /// Formats one line. Control characters are escaped, so that text from outside cannot forge a log line.
     package static func line(at time: Date, _ level: Logger.Level, _ text: String) -> String {
-        let stamp = time.formatted(.iso8601.year().month().day().time(includingFractionalSeconds: true))
-        return "\(stamp)Z \(level.rawValue) \(ByteText.shown(Array(text.utf8), keepingBackslash: true))"
+        "\(stamp(time)) \(level.rawValue) \(ByteText.shown(Array(text.utf8), keepingBackslash: true))"
+    }
+
+    private static func stamp(_ time: Date) -> String {
+        time.formatted(.iso8601.year().month().day().time(includingFractionalSeconds: true)) + "Z"
     }
 }

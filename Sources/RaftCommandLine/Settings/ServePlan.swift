@@ -10,6 +10,7 @@ package struct ServePlan: Sendable {
     /// Has no effect on a key-value server.
     package var host = HostConfiguration()
     package internal(set) var stopsAtEndOfInput = false
+    package internal(set) var log = LogSettings()
 
     // These are checked against each other, and then become part of `process`.
     var members: ClusterConfiguration?

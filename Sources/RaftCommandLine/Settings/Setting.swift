@@ -75,6 +75,18 @@ extension Setting {
             Value(name: name, range: range, set: set)
         }
 
+        static func choice<Choice: CaseIterable & RawRepresentable<String> & Sendable>(
+            _ name: String, of _: Choice.Type, _ set: @escaping Setter<Choice>
+        ) -> Value {
+            let all = Choice.allCases.map { $0.rawValue }.joined(separator: ", ")
+            return text(name, range: all) { plan, given in
+                guard let choice = Choice(rawValue: given.text.lowercased()) else {
+                    throw given.refusal("write one of \(all)")
+                }
+                try set(&plan, choice)
+            }
+        }
+
         static func file(_ field: Field<String?>) -> Value { text("file") { $0[keyPath: field] = $1.text } }
 
         static func address(_ set: @escaping Setter<String>) -> Value {

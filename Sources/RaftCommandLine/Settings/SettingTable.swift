@@ -1,3 +1,4 @@
+internal import Logging
 internal import Raft
 internal import RaftGroups
 internal import RaftHosting
@@ -396,6 +397,16 @@ package enum SettingTable {
     enum Monitoring: SettingSection {
         static let title = "Monitoring"
         static let settings = [
+            Setting(
+                "--log-level", .both,
+                .choice("level", of: Logger.Level.self) { plan, level in
+                    plan.log.level = level
+                    plan.process.logsAuditAtEveryLevel = true
+                }, default: "info",
+                "The lowest level that is logged, such as debug or warning. Audit records are always logged."),
+            Setting(
+                "--log-format", .both, .choice("format", of: LogSettings.Format.self) { $0.log.format = $1 },
+                default: "text", "Write each line of the log as text, or as json."),
             Setting(
                 "--metrics", .both, .address { $0.process.metrics = $1 }, default: "no metrics",
                 "Serve metrics at https://HOST:PORT/metrics, for certificates of role metrics, observer or admin."),

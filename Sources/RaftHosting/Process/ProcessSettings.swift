@@ -38,6 +38,8 @@ package struct ProcessSettings: Sendable {
     package var metrics: String?
     package var health: String?
     package var audit: String?
+    /// Whether the audit records that are in no file pass the logger's level, so that a flag cannot lose them unnoticed.
+    package var logsAuditAtEveryLevel = false
     package var backup: BackupSettings?
     package var keyValue = KeyValueSettings()
 

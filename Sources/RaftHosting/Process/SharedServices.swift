@@ -96,7 +96,9 @@ package final class SharedServices: Sendable {
                 node: id,
                 mode: mode, fileSystem: activity.fileSystem(alsoTelling: listeners.metrics?.metrics), using: &generator)
             resources.onClose { directory.close() }
-            let audit = try AuditLog(settings.audit, node: id, logger: logger, timers: loop)
+            var auditLogger = logger
+            if settings.logsAuditAtEveryLevel { auditLogger.logLevel = min(logger.logLevel, .notice) }
+            let audit = try AuditLog(settings.audit, node: id, logger: auditLogger, timers: loop)
             resources.keep(audit)
             listeners.onRefusal(audit.recordRefusal(ofConnectionFrom:_:))
             // A new directory holds nothing before a member has called, and sent its lists.
