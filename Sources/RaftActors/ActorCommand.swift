@@ -3,8 +3,10 @@ internal import RaftCommandLine
 struct ActorCommand<Program: ActorProgram>: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "actor", abstract: "List, show and call actors.",
-            subcommands: [ActorList<Program>.self, ActorShow<Program>.self, ActorSend<Program>.self])
+            commandName: "actor", abstract: "List, show, call and export actors.",
+            subcommands: [
+                ActorList<Program>.self, ActorShow<Program>.self, ActorSend<Program>.self, ActorExport<Program>.self,
+            ])
     }
 }
 

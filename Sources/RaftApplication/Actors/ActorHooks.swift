@@ -9,6 +9,7 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let ownerOfTimer: @Sendable (Machine.Timer) -> UInt64
     let effect: @Sendable (Machine.Effect) -> ActorValue
     let recentChanges: @Sendable (Machine) -> RecentChanges
+    let table: @Sendable (Machine, _ kind: String) throws -> ActorTable
     /// That of the actors alone.
     let size: @Sendable (Machine) -> StateSize
     let demand: @Sendable (Machine, Machine.Command, _ caller: String?, ApplicationContext<Machine>) -> MessageDemand
@@ -46,6 +47,7 @@ extension ActorGroup {
             ownerOfTimer: { $0.birth },
             effect: { ActorValue(kind: $0.kind, id: $0.id, value: $0.value) },
             recentChanges: { $0.recentChanges },
+            table: { $0.table(of: try $0.catalog.kind(named: $1)) },
             size: { group in group.tables.reduce(into: StateSize()) { $1.addSize(to: &$0) } },
             demand: { $0.demand(of: $1, caller: $2, in: $3) },
             groupCount: Service.groupCount,

@@ -9,6 +9,8 @@ package enum ActorInspection: Codable, Sendable {
     case list(kind: String?, after: String?, limit: Int)
     /// For an ``ActorReport``.
     case show(kind: String, id: String)
+    /// For an ``ExportPage``, which the ``ActorExporter`` makes.
+    case export(ExportRequest)
 
     /// For the audit log and for errors.
     package var action: String {
@@ -16,10 +18,11 @@ package enum ActorInspection: Codable, Sendable {
         case .list(nil, _, _): "count the actors"
         case .list(let kind?, _, _): "list the actors of kind \(ActorNames.shown(name: kind))"
         case .show(let kind, let id): "show \(ActorNames.actor(kind, id))"
+        case .export(let request): "export the actors of kind \(ActorNames.shown(name: request.kind))"
         }
     }
 
-    fileprivate var subject: TrapSubject {
+    var subject: TrapSubject {
         guard case .show(let kind, let id) = self else { return TrapSubject(.query, key: "(list)", text: action) }
         // No query has this name.
         return TrapSubject(
@@ -32,6 +35,11 @@ package enum ActorInspection: Codable, Sendable {
 package protocol ActorNode: Sendable {
     /// Nil if it leads. Only the leader knows which effects fail.
     var redirection: RaftError? { get }
+    var traps: ReplicaTraps? { get }
+
+    /// Takes constant time on the state machine's thread, where it also calls `done`.
+    func copyActors(
+        of kind: String, timeout: Duration?, done: @escaping @Sendable (Result<CopiedActors, RaftError>) -> Void)
 
     /// - Parameters:
     ///   - loop: searches the timers and encodes the answer, so that messages need not wait for that.
@@ -49,6 +57,22 @@ private struct InspectedNode<Machine: Application>: ActorNode {
     let node: ApplicationNode<Machine>
     let actors: ActorHooks<Machine>
     private var raft: RaftNode<HostedApplication<Machine>> { node.raft }
+    var traps: ReplicaTraps? { raft.traps }
+
+    func copyActors(
+        of kind: String, timeout: Duration?, done: @escaping @Sendable (Result<CopiedActors, RaftError>) -> Void
+    ) {
+        raft.lookWithIndex(.linearizable, timeout: timeout, forClient: true) { [actors] hosted, _ in
+            do {
+                let table = try actors.table(hosted.application, kind)
+                done(.success(CopiedActors(target: table.target, contents: try table.usableContents())))
+            } catch {
+                done(.failure(RaftError(.invalidConfiguration, CodedValue.reason(error))))
+            }
+        } failure: {
+            done(.failure($0))
+        }
+    }
 
     var redirection: RaftError? {
         raft.withStatus {
@@ -89,6 +113,7 @@ extension ActorGroup {
         case .list(let kind, let after, let limit):
             let page = try group.page(of: kind, after: after, limit: limit)
             return { try CodedValue.message(page) }
+        case .export: throw RaftError(.invalidConfiguration, "this host serves no exports")
         case .show(let name, let id):
             let kind = try ActorCatalog.of(Service.self).kind(named: name)
             if let index = group.index, let reason = Service.misrouting(of: name, id, to: index) {

@@ -46,6 +46,19 @@ package final class ActorInspector<Service: ActorService>: Sendable {
         return page
     }
 
+    /// Passes all actors of a kind to `take`, until that returns false. It reads one group at a time, so that the hosts keep
+    /// only one view for it.
+    package func export(_ kind: String, to take: (ExportPage) throws -> Bool) async throws {
+        var request = ExportRequest(kind: kind, export: .random(in: .min ... .max))
+        for group in groups {
+            repeat {
+                let page: ExportPage = try await ask(.export(request), of: group, nil)
+                guard try take(page) else { return }
+                request.after = page.next
+            } while request.after != nil
+        }
+    }
+
     private func askAll(_ inspection: ActorInspection, _ timeout: Duration?) async throws(RaftClientError) -> ActorPage
     {
         typealias Answer = Result<ActorPage, RaftClientError>

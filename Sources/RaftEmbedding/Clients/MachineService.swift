@@ -10,14 +10,16 @@ final class MachineService<Machine: StateMachine>: Sendable {
     let kept: KeptResults
     /// Nil on a single node.
     let memoryPressure: MemoryPressure?
+    let exporter: ActorExporter?
 
     init(
         _ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, memoryPressure: MemoryPressure? = nil,
-        isForHosts: Bool = false
+        exporter: ActorExporter? = nil, isForHosts: Bool = false
     ) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
         self.audit = audit
         self.memoryPressure = memoryPressure
+        self.exporter = exporter
         kept = KeptResults(timers)
     }
 

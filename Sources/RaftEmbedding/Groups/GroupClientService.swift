@@ -11,14 +11,15 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop
+        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil
     ) {
         self.host = host
         self.replicas = replicas
         self.calls = calls
         self.waits = waits
         searches = GroupSearches(host)
-        forClients = MachineService(rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure)
+        forClients = MachineService(
+            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, exporter: exporter)
         forHosts = MachineService(
             rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, isForHosts: true)
     }

@@ -118,7 +118,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
         self.hooks = hooks
         clients = GroupClientService(
             host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire),
-            waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop)
+            waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop,
+            exporter: ActorExporter(thread: shared.lazyThread(named: "raft-exports")))
     }
 
     private func tryProgram() async throws(RaftError) {

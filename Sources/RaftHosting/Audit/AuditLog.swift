@@ -63,7 +63,7 @@ package final class AuditLog: Sendable {
     }
 
     /// Returns whether an action of many calls is new on the caller's connection.
-    func isNew(_ action: String, by principal: Principal) -> Bool {
+    package func isNew(_ action: String, by principal: Principal) -> Bool {
         let key = "\(principal) \(principal.origin.address ?? "") \(action)"
         return recentActions.withLock { recent in
             guard !recent.contains(key) else { return false }

@@ -191,6 +191,11 @@ package final class SharedServices: Sendable {
     /// Returns the thread with this name. It starts at the first call, and ends with the services.
     package func thread(named name: String) -> any Loop { resources.thread(named: name) }
 
+    /// Like ``thread(named:)``, but the thread starts only when the result is called.
+    package func lazyThread(named name: String) -> @Sendable () -> any Loop {
+        { [resources] in resources.thread(named: name) }
+    }
+
     /// Adds a step to closing: see ``ProcessResources/onClose(_:)``.
     package func onClose(_ step: @escaping @Sendable () -> Void) { resources.onClose(step) }
 
