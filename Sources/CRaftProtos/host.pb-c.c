@@ -2159,7 +2159,7 @@ const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor =
   (ProtobufCMessageInit) raft__host__v1__shipment__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[2] =
+static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[3] =
 {
   {
     "entries",
@@ -2185,15 +2185,28 @@ static const ProtobufCFieldDescriptor raft__host__v1__parcel__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "traces",
+    3,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Host__V1__Parcel, n_traces),
+    offsetof(Raft__Host__V1__Parcel, traces),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__parcel__field_indices_by_name[] = {
   0,   /* field[0] = entries */
   1,   /* field[1] = histories */
+  2,   /* field[2] = traces */
 };
 static const ProtobufCIntRange raft__host__v1__parcel__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor =
 {
@@ -2203,7 +2216,7 @@ const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor =
   "Raft__Host__V1__Parcel",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Parcel),
-  2,
+  3,
   raft__host__v1__parcel__field_descriptors,
   raft__host__v1__parcel__field_indices_by_name,
   1,  raft__host__v1__parcel__number_ranges,

@@ -52,6 +52,8 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         // Commands that travel in a group would get no time.
         configuration.usesFastPath = false
         configuration.environment.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
+        let traces = configuration.tracer.map { EntryTraces($0) }
+        configuration.tracer = traces
         self.clock = clock
         raft = try makeNode(configuration)
         if let actors = Machine.actorHooks {
@@ -59,7 +61,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
             raft.attachment.withLock { $0 = waiters }
         }
         state = raft.state.part { $0.application }
-        duties = Duties(raft, clock, configuration, pressure: pressure, logger: logger)
+        duties = Duties(raft, clock, configuration, pressure: pressure, traces: traces, logger: logger)
     }
 
     /// The current status of the node.

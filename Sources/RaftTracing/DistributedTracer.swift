@@ -7,7 +7,7 @@ public import Tracing
 /// ```swift
 /// let tracer = DistributedTracer()
 /// configuration.tracer = tracer  // a node: everything that it does for a command of a traced task
-/// options.tracer = tracer  // a KeyValueClient: a span for each call
+/// options.tracer = tracer  // a client: a span for each call
 /// ```
 ///
 /// A node creates the spans in `TracedStep.Name`, as children of the span that proposed the command. Commands that are
@@ -51,15 +51,31 @@ public final class DistributedTracer: NodeTracer, CallTracer {
         span.end(at: time(step.ended))
     }
 
+    public func beginSpan(_ name: String, under parent: TraceContext, on node: NodeID) -> (any CallSpan)? {
+        let span = tracer.startSpan(name, context: context(of: parent), ofKind: .server, at: time)
+        span.attributes["raft.node"] = "\(node)"
+        return open(span)
+    }
+
+    public func withCurrentSpan(_ span: TraceContext, _ body: @Sendable () async throws -> Void) async throws {
+        try await ServiceContext.$current.withValue(context(of: span)) { try await body() }
+    }
+
+    public var callTracer: (any CallTracer)? { self }
+
     // MARK: Clients
 
     public func begin(_ method: String) -> (any CallSpan)? {
-        let span = tracer.startSpan(method, ofKind: .client, at: time)
+        open(tracer.startSpan(method, ofKind: .client, at: time))
+    }
+
+    /// Nil if the span is not sampled.
+    private func open(_ span: any Tracing.Span) -> (any CallSpan)? {
         guard let context = sampled(span.context) else {
             span.end(at: time)
             return nil
         }
-        return ClientSpan(span, context) { [self] in time }
+        return OpenSpan(span, context) { [self] in time }
     }
 
     private var time: DefaultTracerClock.Timestamp { .init(nanosecondsSinceEpoch: wallClock()) }
@@ -91,8 +107,8 @@ public final class DistributedTracer: NodeTracer, CallTracer {
     }
 }
 
-/// The span of a client's call in progress.
-private final class ClientSpan: CallSpan {
+/// The span of a call in progress.
+private final class OpenSpan: CallSpan {
     let context: TraceContext
     /// Nil once it has ended. Ending a span twice is an error for some backends.
     private let span: Locked<(any Tracing.Span)?>

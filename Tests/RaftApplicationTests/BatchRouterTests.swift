@@ -24,7 +24,7 @@ struct BatchRouterTests {
             Detour(from: 1, unreachable: [3], voters: [1, 2, 3], leader: leader)
         }
         let errors = Locked<[RaftError.Code?]>([])
-        router.send([[1]], toGroup: 0, isForwarded: isForwarded) { result in
+        router.send([EncodedDelivery(entry: [1])], toGroup: 0, isForwarded: isForwarded) { result in
             errors.withLock { $0.append(result.failure?.code) }
         }
         #expect(errors.withLock { $0 } == [.unavailable])

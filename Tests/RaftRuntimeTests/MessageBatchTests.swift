@@ -117,7 +117,7 @@ struct MessageBatchTests {
     /// Returns how many messages of the route have arrived afterwards.
     private func deliver(_ messages: [AddressedMessage], after count: UInt64 = 0, to node: Node) async throws -> UInt64
     {
-        let entries = entries(messages, after: count)
+        let entries = entries(messages, after: count).map { EncodedDelivery(entry: $0) }
         let (receiver, loop) = (try #require(node.batchReceiver), ThreadLoop(name: "decoding"))
         defer { loop.stop() }
         let acknowledgement = try await withCheckedThrowingContinuation { task in

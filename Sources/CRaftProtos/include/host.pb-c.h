@@ -495,10 +495,15 @@ struct  Raft__Host__V1__Parcel
    */
   size_t n_histories;
   ProtobufCBinaryData *histories;
+  /*
+   * For each entry, the span that has sent its message, as in TracedEntry, or nothing. Absent if none is traced.
+   */
+  size_t n_traces;
+  char **traces;
 };
 #define RAFT__HOST__V1__PARCEL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__parcel__descriptor) \
-    , 0,NULL, 0,NULL }
+    , 0,NULL, 0,NULL, 0,NULL }
 
 
 struct  Raft__Host__V1__KnownGroups

@@ -40,6 +40,7 @@ extension RaftNode {
     ) throws(RaftError) -> Proposal {
         var options = options
         options.session = command.session
+        if let trace = command.trace { options.trace = trace }
         try check(options, requiredVersion: command.requiredVersion)
         if let feature = command.requiredFeature { try handle.admit(feature) }
         let start = command.session == nil ? 0 : SessionRequest.headerSize

@@ -9,6 +9,27 @@ public protocol NodeTracer: AnyObject, Sendable {
     ///
     /// `now` is the current time, on the clock of ``TracedStep/ended``.
     func record(_ step: TracedStep, now: Instant)
+    /// Begins the span of a client's call, a message between actors or an attempt of an effect. It must not block.
+    ///
+    /// - Returns: Nil for no such span. What follows is then a child of `parent`.
+    func beginSpan(_ name: String, under parent: TraceContext, on node: NodeID) -> (any CallSpan)?
+    /// Runs `body`, which does an effect, with `span` as the span of its task.
+    func withCurrentSpan(_ span: TraceContext, _ body: @Sendable () async throws -> Void) async throws
+    /// Traces the calls that the program on a host makes to its groups.
+    var callTracer: (any CallTracer)? { get }
+}
+
+extension NodeTracer {
+    /// Begins no span.
+    public func beginSpan(_ name: String, under parent: TraceContext, on node: NodeID) -> (any CallSpan)? { nil }
+
+    /// Only runs `body`.
+    public func withCurrentSpan(_ span: TraceContext, _ body: @Sendable () async throws -> Void) async throws {
+        try await body()
+    }
+
+    /// None.
+    public var callTracer: (any CallTracer)? { nil }
 }
 
 /// Something that a node did for one traced command, with its time.

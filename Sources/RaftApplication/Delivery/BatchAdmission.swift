@@ -70,14 +70,14 @@ struct BatchAdmission<Machine: Application>: Sendable {
             throw RaftError(.overloaded, "its actors send messages faster than its log takes them")
         }
         let current = CurrentEntry()
-        let subject: @Sendable () -> TrapSubject = { Self.subject(of: entries[current.position]) }
+        let subject: @Sendable () -> TrapSubject = { Self.subject(of: entries[current.position].entry) }
         return try conditions.traps.run(subject) {
             var commands: [EncodedCommand] = []
             commands.reserveCapacity(entries.count)
             for position in entries.indices {
                 current.enter(position)
                 conditions.traps?.noteProgress()
-                switch try decide(on: entries[position], conditions) {
+                switch try decide(on: entries[position].entry, conditions) {
                 case .notYet(let reason):
                     if commands.isEmpty { throw reason }
                     return commands

@@ -37,7 +37,7 @@ struct BatchQueue {
         var byteCount = 0
         for job in waiting {
             entryCount += job.batch.count
-            byteCount += job.batch.reduce(0) { $0 + $1.count }
+            byteCount += job.batch.reduce(0) { $0 + $1.entry.count }
             let fits = entryCount <= Self.maximumRequest.count && byteCount <= Self.maximumRequest.bytes
             guard count == 0 || fits else { break }
             count += 1

@@ -58,7 +58,8 @@ extension BatchReceiver {
     }
 
     private static func destination(of batch: EncodedBatch) -> Int? {
-        guard let first = batch.first, case .delivery(let delivery)? = try? DeliveryEntry(command: first[...]) else {
+        guard let first = batch.first, case .delivery(let delivery)? = try? DeliveryEntry(command: first.entry[...])
+        else {
             return nil
         }
         return Int(delivery.route.destination)

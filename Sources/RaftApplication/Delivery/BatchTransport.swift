@@ -1,7 +1,20 @@
 package import Raft
 
-/// Consecutive messages of one route, encoded as entries for the receiver's log.
-package typealias EncodedBatch = [[UInt8]]
+/// A message on its way to another group.
+package struct EncodedDelivery: Sendable {
+    /// For the receiver's log.
+    package let entry: [UInt8]
+    /// The span of the entry that has sent it. It enters no log.
+    package var trace: TraceContext?
+
+    package init(entry: [UInt8], trace: TraceContext? = nil) {
+        self.entry = entry
+        self.trace = trace
+    }
+}
+
+/// Consecutive messages of one route.
+package typealias EncodedBatch = [EncodedDelivery]
 
 /// The receiver's encoded acknowledgement of a batch.
 package typealias BatchResult = Result<[UInt8], RaftError>

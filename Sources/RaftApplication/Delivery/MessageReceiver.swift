@@ -55,15 +55,17 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
         // A message is admitted only if every replica can decode it.
         var admitted = Result<[EncodedCommand], any Error>.success([])
         node.codingCommands { admitted = Result { try admission.admit(batch.prefix(batchLimit.limit), at: node) } }
-        let commands: [EncodedCommand]
+        var commands: [EncodedCommand]
         do { commands = try admitted.get() } catch {
             return done(.failure(RaftError(error, or: .corrupt)))
         }
+        let spans = node.settings.tracer.map { DeliverySpans(of: batch, as: &commands, $0, on: node.settings.id) }
         node.propose(commands, options: ProposalOptions(timeout: .seconds(30))) { output in
             var bytes: [UInt8] = []
             if case .acknowledgement(let acknowledgement) = output.content { bytes.put(acknowledgement) }
             return .success(bytes)
         } completion: { replies in
+            spans?.end(with: replies)
             // The acknowledgement of the last applied entry covers those before it.
             for case .unencoded(let encode) in replies.reversed() { return done(encode()) }
             guard case .failure(let error)? = replies.first else { return done(.failure(Self.stopped)) }

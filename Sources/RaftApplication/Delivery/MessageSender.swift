@@ -23,14 +23,19 @@ final class MessageSender<Machine: Application>: Sendable {
     /// That of the same node.
     private let receiver: MessageReceiver<Machine>
     private let loop: any Loop
+    private let traces: EntryTraces?
     private let logger: Logger
     /// Nil unless the node leads and has caught up.
     private let leadership = Locked<Leadership?>(nil)
     private let report = Locked(DeliveryReport())
 
-    init(_ node: RaftNode<HostedApplication<Machine>>, beside receiver: MessageReceiver<Machine>, logger: Logger) {
+    init(
+        _ node: RaftNode<HostedApplication<Machine>>, beside receiver: MessageReceiver<Machine>, traces: EntryTraces?,
+        logger: Logger
+    ) {
         self.node = node
         self.receiver = receiver
+        self.traces = traces
         self.logger = logger
         loop = node.loop
     }
@@ -116,7 +121,7 @@ final class MessageSender<Machine: Application>: Sendable {
         }
         for order in step.orders { propose(.order(order), in: term) { $0.redelivery.ended(continuing: nil) } }
         for batch in step.batches {
-            let entries = batch.deliveries.map { DeliveryEntry.delivery($0).command }
+            let entries = batch.deliveries.map(encode)
             receiver.receive(entries, on: loop) { [self, pair = batch.pair] result in
                 tellRules(of: term) { $0.redelivery.ended(continuing: result.failure == nil ? pair : nil) }
             }
@@ -128,7 +133,7 @@ final class MessageSender<Machine: Application>: Sendable {
         let entries = batch.deliveries.map { delivery in
             var delivery = delivery
             delivery.fit(into: receiver.maximumCommandBytes)
-            return DeliveryEntry.delivery(delivery).command
+            return encode(delivery)
         }
         let done: @Sendable (BatchResult) -> Void = { [self, route = batch.route] answer in
             let acknowledgement = Result { () throws(RaftError) in
@@ -140,6 +145,10 @@ final class MessageSender<Machine: Application>: Sendable {
         }
         guard let transport else { return receiver.receive(entries, on: loop, done) }
         transport.send(entries, toGroup: Int(batch.route.destination), isForwarded: false, done)
+    }
+
+    private func encode(_ delivery: Delivery) -> EncodedDelivery {
+        EncodedDelivery(entry: DeliveryEntry.delivery(delivery).command, trace: traces?.span(of: delivery.entry.index))
     }
 
     private func propose(

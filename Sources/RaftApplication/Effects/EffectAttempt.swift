@@ -8,4 +8,6 @@ public struct EffectAttempt: Hashable, Sendable {
     /// The term of the leader.
     public let term: Term
     var queue = ""
+    /// The span of the entry that has requested the effect, if that is traced.
+    var cause: TraceContext?
 }

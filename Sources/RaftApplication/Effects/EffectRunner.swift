@@ -36,9 +36,13 @@ package struct EffectRunner: Sendable {
                     }
                 }
             }
-            let attempt = Attempt(term: which.term, run: run, ended: ended)
-            let result = queue.continuation.yield { await attempt.make(on: node, within: timeout) }
-            if case .terminated = result { ended(CancellationError()) }
+            var attempt = Attempt(term: which.term, run: run, ended: ended)
+            if let cause = which.cause, let tracer = node.settings.tracer {
+                let name = Machine.actorHooks.map { "\($0.effect(effect).kind) effect" } ?? "effect"
+                attempt = attempt.traced(by: tracer, as: name, under: cause, on: node.settings.id)
+            }
+            let result = queue.continuation.yield { [attempt] in await attempt.make(on: node, within: timeout) }
+            if case .terminated = result { attempt.ended(CancellationError()) }
         }
     }
 
@@ -80,6 +84,16 @@ private struct Attempt: Sendable {
     let term: Term
     let run: @Sendable () async throws -> Void
     let ended: @Sendable ((any Error)?) -> Void
+
+    func traced(by tracer: any NodeTracer, as name: String, under cause: TraceContext, on node: NodeID) -> Attempt {
+        let span = tracer.beginSpan(name, under: cause, on: node)
+        return Attempt(term: term) {
+            try await tracer.withCurrentSpan(span?.context ?? cause, run)
+        } ended: { error in
+            span?.end(failure: error.map { "\($0)" })
+            ended(error)
+        }
+    }
 
     func make(on node: RaftNode<some StateMachine>, within timeout: Duration) async {
         await withTaskGroup { group in

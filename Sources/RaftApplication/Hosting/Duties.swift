@@ -53,12 +53,17 @@ final class Duties<Machine: Application>: Sendable {
     private let maximumReportCount: Int
     private let isOnHost: Bool
     private let version: UInt32
+    private let traces: EntryTraces?
     private let logger: Logger
     private let state = Locked(State())
 
-    init(_ node: Node, _ clock: NodeTime, _ settings: Configuration, pressure: MessagePressure, logger: Logger) {
+    init(
+        _ node: Node, _ clock: NodeTime, _ settings: Configuration, pressure: MessagePressure, traces: EntryTraces?,
+        logger: Logger
+    ) {
         self.node = node
         self.clock = clock
+        self.traces = traces
         self.logger = logger
         loop = node.loop
         isOnHost = settings.environment.share != nil
@@ -67,7 +72,7 @@ final class Duties<Machine: Application>: Sendable {
         receiver = Machine.actorHooks.map {
             MessageReceiver(node, $0, pressure: pressure, maximumCommandBytes: settings.maximumCommandBytes)
         }
-        sender = receiver.map { MessageSender(node, beside: $0, logger: logger) }
+        sender = receiver.map { MessageSender(node, beside: $0, traces: traces, logger: logger) }
         receiver?.onResume.set { [weak self] in self?.lookSoon() }
         sender?.onNews.set { [weak self] in self?.lookSoon() }
         node.traps?.observeHolds { [weak self] in self?.lookSoon() }
@@ -230,7 +235,8 @@ final class Duties<Machine: Application>: Sendable {
         }
         for (attempt, queue) in zip(step.start, step.queues) {
             guard let effect = context.effects[attempt.id] else { continue }
-            let which = EffectAttempt(number: attempt.number, term: term, queue: queue)
+            let which = EffectAttempt(
+                number: attempt.number, term: term, queue: queue, cause: traces?.span(of: attempt.id.index))
             if let performer { start(attempt, of: effect, as: which, by: performer) }
         }
         for (attempt, reason) in step.giveUp {

@@ -42,7 +42,8 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
                     command = try .init(message, to: id)
                 }
             } catch { throw RaftClientError(.refused, error.message) }
-            let output = try await group.propose(command, timeout: timeout)
+            let span = group.tracer?.begin("\(Target.kind)/\(Message.name)")
+            let output = try await group.propose(command, in: span, timeout: timeout)
             do { return try output.reply(to: Message.self) } catch {
                 throw RaftClientError(output.refusal == nil ? .outcomeUnknown : .refused, error.message)
             }

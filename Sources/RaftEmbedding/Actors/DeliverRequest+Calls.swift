@@ -33,13 +33,18 @@ extension DeliverRequest {
 
 extension MessageBatch {
     init(splitting batch: EncodedBatch) {
-        let parts = batch.map { SplitDelivery($0) }
+        let parts = batch.map { SplitDelivery($0.entry) }
         let hasHistories = parts.contains { !$0.history.isEmpty }
         self.init(entries: parts.map(\.entry), histories: hasHistories ? parts.map(\.history) : [])
+        if batch.contains(where: { $0.trace != nil }) { traces = batch.map { $0.trace?.text ?? "" } }
     }
 
     var whole: EncodedBatch {
-        guard histories.count == entries.count else { return entries }
-        return zip(entries, histories).map { SplitDelivery(entry: $0, history: $1).whole }
+        entries.indices.map { position in
+            let history = histories.count == entries.count ? histories[position] : []
+            return EncodedDelivery(
+                entry: SplitDelivery(entry: entries[position], history: history).whole,
+                trace: traces.count == entries.count ? TraceContext(text: traces[position]) : nil)
+        }
     }
 }

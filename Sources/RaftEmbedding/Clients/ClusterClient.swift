@@ -12,12 +12,15 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         public var usesSessions = true
         /// Whether queries go to all endpoints in turn, instead of the leader or the nearest node.
         public var spreadsReads = false
+        /// Begins a span for each command and each `read`; nil for none. Nodes with a tracer continue the trace.
+        public var tracer: (any CallTracer)?
         public init() {}
     }
 
     let client: CallRouter
     private let waits: WaitConnections
     private let groupName: String?
+    let tracer: (any CallTracer)?
     private var timeout: Duration { client.options.timeout }
     var router: CallRouter { client.router(of: groupName) }
 
@@ -41,15 +44,24 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         )
         all.reloadsCertificates = true
         all.keepsAttemptsOpen = true
-        self.init { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
+        self.init(tracer: options.tracer) { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
     }
 
-    init(connect: @escaping @Sendable () -> CallRouter) {
+    init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {
+        self.tracer = tracer
         (client, waits, groupName) = (connect(), WaitConnections(connect: connect), nil)
     }
 
-    init(_ other: ClusterClient<some StateMachine>, group: String) {
-        (client, waits, groupName) = (other.client, other.waits, group)
+    init(_ other: ClusterClient<some StateMachine>, group: String?, tracer: (any CallTracer)? = nil) {
+        client = other.client
+        waits = other.waits
+        groupName = group
+        self.tracer = tracer ?? other.tracer
+    }
+
+    /// The same client for calls that belong to the span of another program.
+    func continuing(_ trace: TraceContext?) -> ClusterClient {
+        trace.map { ClusterClient(self, group: groupName, tracer: CallerSpan($0)) } ?? self
     }
 
     /// Returns a client for one group, if the endpoints are hosts. It finds the group on any host, also after a move.
@@ -77,9 +89,21 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     public func propose(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
         -> Machine.Output
     where Machine.Output: ReplicatedOutput {
+        try await propose(command, in: tracer?.begin(ClientMethods.propose.name), timeout: timeout)
+    }
+
+    /// - Parameter span: ends with the call.
+    func propose(_ command: Machine.Command, in span: (any CallSpan)?, timeout: Duration?) async throws(RaftClientError)
+        -> Machine.Output
+    where Machine.Output: ReplicatedOutput {
         var bytes: [UInt8] = []
         DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
-        let output = try await client.router(of: groupName).propose(bytes, timeout: timeout)
+        let output: [UInt8]
+        do { output = try await router.propose(bytes, timeout: timeout, trace: span?.context) } catch {
+            span?.end(failure: error.message)
+            throw error
+        }
+        span?.end(failure: nil)
         do { return try Machine.Output(decoding: output[...]) } catch {
             throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
         }
@@ -90,7 +114,14 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer where Asked.Machine == Machine {
         let request = try Self.request(query, consistency)
-        return try Self.answer(to: query, in: await client.router(of: groupName).answer(to: request, timeout: timeout))
+        let span = tracer?.begin(request.name)
+        let answer: [UInt8]
+        do { answer = try await router.answer(to: request, timeout: timeout, trace: span?.context) } catch {
+            span?.end(failure: error.message)
+            throw error
+        }
+        span?.end(failure: nil)
+        return try Self.answer(to: query, in: answer)
     }
 
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.

@@ -20,7 +20,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
         (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
         options.keepsAttemptsOpen = true
         let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))
-        client = ClusterClient { [options] in CallRouter(endpoint: endpoint, connector: connector, options: options) }
+        client = ClusterClient(tracer: host.template.tracer?.callTracer) { [options] in
+            CallRouter(endpoint: endpoint, connector: connector, options: options)
+        }
     }
 
     /// The id of this host, which is that of its node in every group.

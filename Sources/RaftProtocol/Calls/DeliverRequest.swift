@@ -26,6 +26,8 @@ package struct MessageBatch: Hashable, MappedMessage {
     package var entries: [[UInt8]]
     /// One for each entry, or none.
     package var histories: [[UInt8]]
+    /// One for each entry, or none. That of an entry without a trace is empty.
+    package var traces: [String] = []
 
     package init(entries: [[UInt8]], histories: [[UInt8]] = []) {
         self.entries = entries
@@ -37,5 +39,6 @@ package struct MessageBatch: Hashable, MappedMessage {
     package mutating func map(_ message: inout Raft__Host__V1__Parcel, _ field: FieldMapper) {
         field.list(&entries, &message.entries, &message.n_entries)
         field.list(&histories, &message.histories, &message.n_histories)
+        field.list(&traces, &message.traces, &message.n_traces)
     }
 }

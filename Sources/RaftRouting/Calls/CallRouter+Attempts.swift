@@ -37,13 +37,15 @@ extension CallRouter {
     /// - Parameters:
     ///   - needsLeader: whether the leader serves the call with fewer messages than other nodes, or alone.
     ///   - first: the node to ask first; nil for the best one.
+    ///   - trace: the span of this call, if the caller has begun one.
     package func call<Response>(
         _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool = true,
-        first: String? = nil, _ timeout: Duration?, decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
+        first: String? = nil, trace: TraceContext? = nil, _ timeout: Duration?,
+        decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
         try await call(
             method, request, isRead: isRead, in: session, needsLeader: needsLeader, first: first, after: nil,
-            traced: beginSpan(method), timeout, decode: decode)
+            traced: trace.map { CallerSpan($0) } ?? beginSpan(method), timeout, decode: decode)
     }
 
     /// - Parameters:

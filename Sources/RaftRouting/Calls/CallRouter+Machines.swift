@@ -1,18 +1,20 @@
-internal import Raft
+package import Raft
 internal import RaftTransport
 
 // The calls for a program's own state machine. Their first attempt is in a batch if they are safe to repeat. After that they
-// find the leader, repeat and use sessions like those for keys.
+// find the leader, repeat and use sessions like those for keys. A traced call goes alone, because a request has one span.
 
 extension CallRouter {
-    package func propose(_ command: [UInt8], timeout: Duration?) async throws(RaftClientError) -> [UInt8] {
+    package func propose(_ command: [UInt8], timeout: Duration?, trace: TraceContext? = nil)
+        async throws(RaftClientError) -> [UInt8]
+    {
         func encode(_ session: SessionRequest?) -> [UInt8] {
             ProposeRequest(command: command, session: session, forwards: options.forwardsWrites).encoded()
         }
         func decode(_ bytes: [UInt8]) throws(RPCStatus) -> [UInt8] { try ProposeResponse(decoding: bytes).output }
 
-        guard let sessions, !options.forwardsWrites else {
-            return try await write(ClientMethods.propose, timeout, encode, decode: decode)
+        guard let sessions, !options.forwardsWrites, trace == nil else {
+            return try await write(ClientMethods.propose, timeout, trace: trace, encode, decode: decode)
         }
         let (begun, timeout) = (clock.now, withinBudget(timeout ?? options.timeout))
         switch await outcome(of: Lane.Call(command, begun: begun), in: lanes.commands, timeout) {
@@ -39,9 +41,11 @@ extension CallRouter {
     }
 
     /// Returns the answer to a query without a known one.
-    package func answer(to request: AskRequest, timeout: Duration?) async throws(RaftClientError) -> [UInt8] {
-        guard let lane = lanes.queries.first(where: { $0.consistency == request.consistency }) else {
-            return try await ask(request, timeout: timeout).answer
+    package func answer(to request: AskRequest, timeout: Duration?, trace: TraceContext? = nil)
+        async throws(RaftClientError) -> [UInt8]
+    {
+        guard trace == nil, let lane = lanes.queries.first(where: { $0.consistency == request.consistency }) else {
+            return try await ask(request, timeout: timeout, trace: trace).answer
         }
         let (begun, timeout) = (clock.now, withinBudget(timeout ?? options.timeout))
         switch await outcome(of: Lane.Call(name: request.name, request.query, begun: begun), in: lane, timeout) {

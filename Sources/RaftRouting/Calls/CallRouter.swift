@@ -135,10 +135,12 @@ package final class CallRouter: Sendable {
 
     /// Asks a query in a call of its own. With a known answer, the node waits for another one, for up to
     /// ``ClientMethods/longestPoll``.
-    package func ask(_ request: AskRequest, timeout: Duration?) async throws(RaftClientError) -> AskResponse {
+    package func ask(_ request: AskRequest, timeout: Duration?, trace: TraceContext? = nil)
+        async throws(RaftClientError) -> AskResponse
+    {
         try await call(
             request.known.isEmpty ? ClientMethods.ask : ClientMethods.awaitChange, request.encoded(), isRead: true,
-            needsLeader: Consistency(request.consistency).needsLeader, first: nextReadEndpoint, timeout
+            needsLeader: Consistency(request.consistency).needsLeader, first: nextReadEndpoint, trace: trace, timeout
         ) { bytes throws(RPCStatus) in try AskResponse(decoding: bytes) }
     }
 

@@ -12,7 +12,7 @@ package enum TraceField {
     }
 
     /// Splits a request that ends with the field. Returns nil for any other.
-    static func split(_ request: [UInt8]) -> (request: [UInt8], span: TraceContext)? {
+    package static func split(_ request: [UInt8]) -> (request: [UInt8], span: TraceContext)? {
         // Nearly every other request already differs here, so that its fields need not be examined.
         guard request.count > TraceContext.length, request[request.count - 3] == UInt8(ascii: "-") else { return nil }
         return request.withUnsafeBufferPointer { request in
