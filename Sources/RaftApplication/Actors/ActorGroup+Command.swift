@@ -135,6 +135,15 @@ extension ApplicationNode {
     }
 }
 
+extension ActorCatalog {
+    /// Nil unless the bytes begin like a listed message.
+    func handler(ofCommand bytes: ArraySlice<UInt8>) -> ActorHandler? {
+        var rest = bytes
+        guard let (_, _, handler, _) = try? Head.take(from: &rest, self) else { return nil }
+        return handler
+    }
+}
+
 /// The CBOR before a message. A coder would take longer for it than for most messages.
 private enum Head {
     private static let listOfFour: UInt8 = 0x84

@@ -20,6 +20,7 @@ extension ClientRules {
         }
         for kind in Service.actors { add(kind: kind) }
         allowCommands { $0.isAllowed(for: $1.uri) }
+        actorCalls = ActorCallList(of: Service.self)
         remedyForUnknownQuery = "run a release that lists it in the actor's `queries`"
     }
 }

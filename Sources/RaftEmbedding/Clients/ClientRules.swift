@@ -15,6 +15,8 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
     /// For rules that the library has made, where the program lists its queries elsewhere.
     var remedyForUnknownQuery: String?
+    /// Nil unless the state machine holds actors.
+    var actorCalls: ActorCallList?
 
     /// Allows nothing.
     public init() {}

@@ -2,6 +2,7 @@ extension MachineCall {
     func propose() throws(RPCStatus) {
         guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
         let (requests, forwards) = try commands()
+        observed?.begin { list in requests.map { list.position(ofCommand: $0.command) } }
         try call.count(as: requests.count)
         let (traps, responder) = (node.traps, responder)
         let scope = BatchScope(count: requests.count, traps) { [caller] in
@@ -29,10 +30,11 @@ extension MachineCall {
                 }
             }
         }
-        let options = ProposalOptions(call, forwards: forwards)
+        var options = ProposalOptions(call, forwards: forwards)
+        options.trace = observed?.trace
         let batch = AdmittedBatch(commands: commands, refusals: refusals)
         guard let check else { return propose(batch, options, outputs, scope) }
-        run(check, on: batch) { [self] in propose($0, options, outputs, scope) }
+        run(check, on: batch) { [self, options] in propose($0, options, outputs, scope) }
     }
 
     private func propose(

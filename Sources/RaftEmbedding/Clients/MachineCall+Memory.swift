@@ -18,9 +18,9 @@ extension MachineCall {
     func run(_ check: MemoryCheck, on batch: AdmittedBatch, then propose: @escaping @Sendable (AdmittedBatch) -> Void) {
         let shortage = check.shortage
         node.findDemands(of: check.commands, in: batch.commands.map(\.session), for: caller, timeout: call.timeout) {
-            [call, loop] result in
+            [responder, loop] result in
             switch result {
-            case .failure(let error): call.fail(RPCStatus(error))
+            case .failure(let error): responder.fail(RPCStatus(error))
             case .success(let demands): loop.post(Block { propose(batch.refusing(demands.map(shortage.refusal))) })
             }
         }

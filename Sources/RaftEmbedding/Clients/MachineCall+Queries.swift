@@ -3,6 +3,7 @@ extension MachineCall {
 
     func ask() throws(RPCStatus) {
         let requests = try queries()
+        observed?.begin { list in requests.map { list.position(ofQuery: $0.name) } }
         try call.count(as: requests.count)
         // A waiting query must not keep its node alive.
         let (call, responder, loop) = (call, responder, loop)
@@ -22,7 +23,7 @@ extension MachineCall {
             topic: admitted[0].topic
         ) { error in
             guard error.code == .deadlineExceeded, let index = seen.withLock({ $0 }) else {
-                return call.fail(RPCStatus(error))
+                return responder.fail(RPCStatus(error))
             }
             call.respond(AskResponse(answer: [], index: index).encoded())
         }

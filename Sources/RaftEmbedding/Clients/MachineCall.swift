@@ -6,20 +6,28 @@ final class MachineCall<Machine: StateMachine>: Sendable {
     let group: String
     let service: MachineService<Machine>
     let loop: any Loop
+    let observed: ObservedCall?
 
     init(
         call: ServerCall, node: any ServingNode<Machine>, group: String, service: MachineService<Machine>,
         loop: any Loop
-    ) { (self.call, self.node, self.group, self.service, self.loop) = (call, node, group, service, loop) }
+    ) {
+        self.call = call
+        self.node = node
+        self.group = group
+        self.service = service
+        self.loop = loop
+        observed = service.monitor?.observe(call)
+    }
 
     /// Runs `body`, and fails the call with its error.
     func failing(_ body: () throws -> Void) {
-        do { try body() } catch { call.fail(RPCStatus(ending: error)) }
+        do { try body() } catch { responder.fail(RPCStatus(ending: error)) }
     }
 
     var caller: String? { service.isForHosts ? nil : call.principal.uri }
     var acceptsCommands: Bool { service.isForHosts || service.rules.allowsCommand != nil }
-    var responder: Responder { Responder(call: call, kept: service.kept) }
+    var responder: Responder { Responder(call: call, kept: service.kept, observed: observed) }
 
     func serveSession() throws(RPCStatus) {
         guard acceptsCommands, service.outputs != nil else { throw denial("send commands") }

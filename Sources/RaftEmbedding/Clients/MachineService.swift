@@ -11,15 +11,18 @@ final class MachineService<Machine: StateMachine>: Sendable {
     /// Nil on a single node.
     let memoryPressure: MemoryPressure?
     let exporter: ActorExporter?
+    /// Nil if calls are neither counted nor traced.
+    let monitor: CallMonitor?
 
     init(
         _ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, memoryPressure: MemoryPressure? = nil,
-        exporter: ActorExporter? = nil, isForHosts: Bool = false
+        exporter: ActorExporter? = nil, monitor: CallMonitor?, isForHosts: Bool = false
     ) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
         self.audit = audit
         self.memoryPressure = memoryPressure
         self.exporter = exporter
+        self.monitor = monitor
         kept = KeptResults(timers)
     }
 
@@ -70,7 +73,8 @@ extension ServiceTable {
             }
             return
         }
-        let service = MachineService(rules, audit: shared.audit, timers: shared.loop)
+        let service = MachineService(
+            rules, audit: shared.audit, timers: shared.loop, monitor: CallMonitor(rules.actorCalls, shared))
         let loop = shared.thread(named: "raft-clients")
         for method in ClientMethods.ofMachines { register(method) { service.serve($0, on: node, loop: loop) } }
         onRefusal = shared.audit.recordRefusal(of:_:)

@@ -9,6 +9,12 @@ struct Responder: Sendable {
 
     let call: ServerCall
     let kept: KeptResults
+    var observed: ObservedCall?
+
+    func fail(_ status: RPCStatus) {
+        observed?.fail(status)
+        call.fail(status)
+    }
 
     /// - Parameters:
     ///   - index: the state that has answered the queries.
@@ -23,6 +29,7 @@ struct Responder: Sendable {
     }
 
     private func answer(_ result: CallResult, _ encode: ([UInt8]) -> [UInt8]) {
+        observed?.end(0, with: result)
         switch result {
         case .success(let bytes): call.respond(encode(bytes))
         case .failure(let status): call.fail(status)
@@ -45,6 +52,7 @@ struct Responder: Sendable {
                 if rest == nil { rest = KeptResults.Rest(of: call) }
                 result = rest?.append(result) ?? result
             }
+            observed?.end(position, with: result)
             if case .failure(let status) = result { failures.append(status.code) }
         }
         // Kept results were counted with their batch.

@@ -11,7 +11,8 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil
+        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil,
+        monitor: CallMonitor? = nil
     ) {
         self.host = host
         self.replicas = replicas
@@ -19,9 +20,11 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         self.waits = waits
         searches = GroupSearches(host)
         forClients = MachineService(
-            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, exporter: exporter)
+            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, exporter: exporter,
+            monitor: monitor)
         forHosts = MachineService(
-            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, isForHosts: true)
+            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, monitor: monitor, isForHosts: true
+        )
     }
 
     /// The methods for clients.

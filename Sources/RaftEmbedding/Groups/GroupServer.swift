@@ -119,7 +119,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
         clients = GroupClientService(
             host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire),
             waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop,
-            exporter: ActorExporter(thread: shared.lazyThread(named: "raft-exports")))
+            exporter: ActorExporter(thread: shared.lazyThread(named: "raft-exports")),
+            monitor: CallMonitor(rules.actorCalls, shared))
     }
 
     private func tryProgram() async throws(RaftError) {

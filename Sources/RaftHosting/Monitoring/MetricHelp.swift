@@ -94,6 +94,8 @@ enum MetricHelp {
         "raft_refused_connections_total": "The refused connections, by the rule that they broke.",
         "raft_requests_total": "The finished calls, by method and status.",
         "raft_request_seconds": "The time from the arrival of a call to its answer.",
+        "raft_actor_calls_total": "The finished calls of actors, by kind, name, type and status.",
+        "raft_actor_call_seconds": "The time from the arrival of such a call to its answer.",
         "raft_client_memory_bytes": "The memory in use for the requests and the answers of clients.",
         "raft_client_memory_limit_bytes": "The limit for the memory of clients.",
         "raft_connections": "The accepted connections that are open.",

@@ -1,3 +1,4 @@
+package import CoreMetrics
 package import Logging
 package import NIOCore
 package import Raft
@@ -20,6 +21,11 @@ package final class SharedServices: Sendable {
     package var peerServer: RPCServer? { listeners.peers }
     package var principal: Principal { certificates.principal }
     package var metricsPort: Int? { listeners.metrics?.port }
+    /// That of the listener for metrics, else the one that the program has chosen; nil if nothing collects any.
+    package var metricsBackend: (any MetricsFactory)? {
+        let backend = listeners.metrics?.metrics.backend ?? MetricsSystem.factory
+        return backend is NOOPMetricsHandler ? nil : backend
+    }
     /// A thread for work on files that nobody waits for.
     package let preparation: ThreadLoop
     /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
