@@ -215,7 +215,7 @@ package.targets += [
     tests(of: "RaftGroups", ["RaftCampaigns"]),
     tests(of: "RaftLifecycle"),
     tests(of: "RaftMetrics", ["MetricsTestKit"]),
-    tests(of: "RaftTracing", ["InMemoryTracing"]),
+    tests(of: "RaftTracing", ["InMemoryTracing", "RaftActors"]),
     tests(of: "RaftTransport", ["MetricsTestKit"]),
     tests(of: "RaftProtocol"),
     tests(of: "RaftRouting"),

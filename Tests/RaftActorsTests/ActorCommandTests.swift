@@ -22,6 +22,10 @@ extension LibraryHosts {
         try await parse(ActorSend<Library>.self, words).result()
     }
 
+    fileprivate func export(_ kind: String, to write: (String) -> Bool) async throws {
+        try await parse(ActorExport<Library>.self, [kind]).export(to: write)
+    }
+
     fileprivate func client(
         _ name: String = "client", _ body: (ActorClient<Library>) async throws -> Void
     ) async throws {
@@ -103,6 +107,43 @@ struct ActorCommandTests {
 
                         """)
             }
+        }
+    }
+
+    @Test("An export has a line for each actor, names a state that is too large, and is audited")
+    func export() async throws {
+        struct Line: Decodable {
+            let id: String
+            let state: Book?
+            let problem: String?
+        }
+        let hosts = try LibraryHosts(in: directory.path)
+        // Some group has two of them, and so a second page.
+        let ids = ["a", "b", "c", "d", "z\n\u{1B}\""]
+        try await hosts.run { host in
+            for id in ids + ["huge"] {
+                let write = Book.Write(text: "x", times: id == "huge" ? 3 << 20 : 256 << 10)
+                try await host.actor(Book.self, id).send(write, timeout: patience)
+            }
+            var text = ""
+            await expect(.refused, "missing in 1 of the lines") {
+                try await hosts.export("book") { page in
+                    text += page
+                    return true
+                }
+            }
+            let lines = try text.utf8.split(separator: 10).map { try JSONDecoder().decode(Line.self, from: Data($0)) }
+            #expect(lines.filter { $0.state?.pages.count == 1 }.map(\.id).sorted() == ids)
+            #expect(lines.filter { $0.problem != nil }.map(\.id) == ["huge"])
+            try await hosts.expectAudit("export the actors of kind book", "admin/dev")
+
+            var pages: [String] = []
+            try await hosts.export("shelf") { page in
+                pages.append(page)
+                return false
+            }
+            #expect(pages == [""])
+            await expect(.usage, "poem") { try await hosts.export("poem") { _ in true } }
         }
     }
 
@@ -345,6 +386,7 @@ struct ActorCommandTests {
             await expect(.refused, #"showing book "emma", from raft://dev/admin/dev"#) {
                 try await hosts.show("book", "emma")
             }
+            await expect(.refused, "missing in 1 of the lines") { try await hosts.export("book") { _ in true } }
             let plain = try await hosts.show("book", "plain")
             #expect(plain.failure == nil)
             #expect(try await hosts.send("book", "emma", "page", #"{"number":0}"#) == "\"ink\"\n")

@@ -10,7 +10,9 @@ private struct Nothing: ReplicatedActor {
     static let messages: [any ActorMessage<Self>.Type] = []
 }
 
-private struct Dev: ParsableCommand {}
+private struct Dev: ParsableCommand {
+    @Option var version = 0
+}
 private struct Actor: ParsableCommand {}
 
 private enum Empty: ActorProgram {
@@ -33,6 +35,23 @@ struct ServedHostTests {
         let flags = try ServeCommand<ServedHost<Empty>>.parse(line.split(separator: " ").map(String.init)).flags
         return try ServePlan(
             SettingValues(flags: flags) { variables[$0] ?? Self.required[$0] }, defaults: defaults, version: 3)
+    }
+
+    @Test("A program has --version, and its own commands may have one of their own")
+    func version() throws {
+        let error = try #require(throws: (any Error).self) { _ = try ProgramCommand<Empty>.parseAsRoot(["--version"]) }
+        #expect(ProgramCommand<Empty>.message(for: error).hasPrefix("service version \(Empty.version), swift-raft 0."))
+        let own = try ProgramCommand<Empty>.parseAsRoot(["dev", "--version", "7"])
+        #expect((own as? Dev)?.version == 7)
+    }
+
+    @Test("The log has a level and a format, and no level loses audit records")
+    func log() throws {
+        let quiet = try plan("--log-format json", ["RAFT_LOG_LEVEL": "ERROR"])
+        #expect(quiet.log.level == .error && quiet.log.format == .json && quiet.process.logsAuditAtEveryLevel)
+        #expect(throws: Failure(.usage, #"--log-format "xml": write one of text, json"#)) {
+            try plan("--log-format xml")
+        }
     }
 
     @Test("A flag wins over its variable, and that over the program's default")

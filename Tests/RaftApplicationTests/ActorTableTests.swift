@@ -162,6 +162,27 @@ struct ActorTableTests {
         try pair.expectSameActors(among: 0..<count)
     }
 
+    @Test("The pages of an export have each actor once, as it was at the beginning", arguments: [1, 2000, Int.max])
+    func export(byteCount: Int) throws {
+        var pair = try Pair(count: 300)
+        var random = SeededGenerator(seed: 1)
+        try pair.restore(isOfThisProgram: true)
+        for _ in 0..<150 { try pair.changeAtRandom(among: 400, &random) }
+        let expected = try pair.model.actors.sorted { $0.key < $1.key }.map {
+            "{\"id\":\"\($0.key.text)\",\"state\":\(try CodedValue.json($0.value.state, style: .readable))}\n"
+        }
+        let view = SortedActors(try pair.table.usableContents(), of: Note.self)
+        var lines = ""
+        var after: ActorID?
+        repeat {
+            try pair.changeAtRandom(among: 400, &random)
+            let page = view.page(after: after, byteCount: byteCount) { _, body in try body() }
+            lines += page.lines
+            after = page.next.map { ActorID($0) }
+        } while after != nil
+        #expect(lines == expected.joined())
+    }
+
     @Test("A snapshot of a changed copy takes nothing from a copy that lacks the change")
     func divergentCopies() throws {
         var pair = try Pair(count: 4)
