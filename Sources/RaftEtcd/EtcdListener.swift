@@ -1,5 +1,4 @@
 package import NIOCore
-internal import NIOHTTP1
 package import RaftTransport
 
 extension RPCServer {
@@ -45,9 +44,7 @@ enum HTTP2Pipeline {
 enum HTTP1Pipeline {
     static func add(to channel: any Channel, _ connection: AcceptedConnection, _ services: EtcdServices) throws {
         try services.refuseIfRemoved()
-        let pipeline = channel.pipeline.syncOperations
-        try pipeline.addHandler(WriteJoiner())
-        try pipeline.configureHTTPServerPipeline(withPipeliningAssistance: true, withErrorHandling: true)
-        try pipeline.addHandler(HTTP1Connection(connection, services, on: channel.eventLoop))
+        let gateway = Gateway(services: services, eventLoop: channel.eventLoop)
+        try connection.serve(HTTP1Gateway(gateway: gateway, connection: connection), on: channel)
     }
 }

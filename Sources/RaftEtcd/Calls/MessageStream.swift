@@ -61,12 +61,8 @@ final class MessageStream: Sendable {
 }
 
 /// Handles what a client sends on a stream. Called on the connection's event loop.
-protocol MessageStreamHandler: AnyObject, Sendable {
+protocol MessageStreamHandler: HTTPStreamObserver {
     func received(_ message: [UInt8])
     /// The client sends nothing more, but may still read.
     func receivedAll()
-    /// The oldest message that had not left this process yet has done so. Called once for each message, until the end.
-    func messageLeft()
-    /// The stream has ended, for whatever reason. Called once; nothing follows.
-    func ended()
 }

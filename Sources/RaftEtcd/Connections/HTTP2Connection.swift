@@ -237,7 +237,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             stream.use = .page(headers, body)
             guard body.readableBytes > limits.maximumMessageBytes else { break }
             stream.use = .answeringPage(nil)
-            send(.page(.tooLarge(limits.maximumMessageBytes)), on: stream)
+            send(.page(HTTPRefusal.largeBody(maximumBytes: limits.maximumMessageBytes).plainPage), on: stream)
         case .call, .messages:
             stream.reader.append(&bytes)
             readMessages(stream)
@@ -396,7 +396,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         case .line(let line):
             if !stream.hasResponseHead {
                 stream.hasResponseHead = true
-                let head: [ResponseFields.Field] = [.init(":status", "200"), .init("content-type", GatewayPage.json)]
+                let head: [ResponseFields.Field] = [.init(":status", "200"), .init("content-type", HTTPPage.json)]
                 codec.write(.list(head), on: stream.id, isLast: false)
             }
             codec.write(line, isMessage: false, on: stream.id, isNoted: true)

@@ -58,7 +58,7 @@ struct Gateway: Sendable {
             return nil
         }
         guard request.method == "POST" else {
-            deliver(.page(GatewayPage(405, "Method Not Allowed\n", allow: "POST")))
+            deliver(.page(HTTPPage(405, "Method Not Allowed\n", allow: "POST")))
             return nil
         }
         do throws(RPCStatus) {

@@ -1,50 +1,16 @@
 internal import Raft
 internal import RaftTransport
 
-/// A complete response.
-struct GatewayPage: Sendable {
-    static let json = "application/json"
-
-    var status: Int
-    var type: String
-    /// The allowed method, after a wrong one.
-    var allow: String?
-    var body: [UInt8]
-
-    init(_ status: Int, _ body: [UInt8], type: String) {
-        self.status = status
-        self.type = type
-        self.body = body
-    }
-
-    init(_ status: Int, _ text: String, type: String = "text/plain; charset=utf-8", allow: String? = nil) {
-        self.init(status, Array(text.utf8), type: type)
-        self.allow = allow
-    }
-
-    static func tooLarge(_ maximumBytes: Int) -> GatewayPage {
-        GatewayPage(413, "the body has more than \(maximumBytes) bytes\n")
-    }
-}
-
 /// A part of what the gateway answers to one request. It becomes JSON on the connection's event loop, or in a
 /// ``GatewayPrinter``, because the thread that has the answer may be the one that applies commands.
-enum GatewayAnswer: CountedAnswer {
-    case page(GatewayPage)
+enum GatewayAnswer: HTTPAnswer {
+    case page(HTTPPage)
     case response([UInt8], MessageShape)
     case failure(RPCStatus)
     case message([UInt8], MessageShape)
     /// A message that is JSON already.
     case line([UInt8])
     case end(RPCStatus?)
-
-    enum Part {
-        case page(GatewayPage)
-        /// One more line of a response whose length is not known.
-        case line([UInt8])
-        /// The last line, if there is one.
-        case end([UInt8]?)
-    }
 
     var countedBytes: Int {
         let byteCount =
@@ -60,15 +26,14 @@ enum GatewayAnswer: CountedAnswer {
         if case .response = self { .failure(status) } else { nil }
     }
 
-    /// - Parameter hasBegun: whether a line was sent already. Then the status of the response is too.
-    func part(hasBegun: Bool) -> Part {
+    func part(hasBegun: Bool) -> HTTPPart {
         var text = JSONPrinter()
         switch self {
         case .page(let page): return .page(page)
         case .line(let line): return .line(line)
         case .response(let message, let shape):
             text.put(message[...], shape)
-            return .page(GatewayPage(200, text.bytes, type: GatewayPage.json))
+            return .page(HTTPPage(200, text.bytes, type: HTTPPage.json))
         case .failure(let status):
             text.put("{\"error\":")
             text.put(string: status.message.utf8)
@@ -77,17 +42,17 @@ enum GatewayAnswer: CountedAnswer {
             text.put(",\"message\":")
             text.put(string: status.message.utf8)
             text.put("}")
-            return .page(GatewayPage(HTTPStatus(status.code).number, text.bytes, type: GatewayPage.json))
+            return .page(HTTPPage(HTTPStatus(status.code).number, text.bytes, type: HTTPPage.json))
         case .message(let message, let shape):
             text.put("{\"result\":")
             text.put(message[...], shape)
             text.put("}\n")
             return .line(text.bytes)
-        case .end(nil): return hasBegun ? .end(nil) : .page(GatewayPage(200, [], type: GatewayPage.json))
+        case .end(nil): return hasBegun ? .end(nil) : .page(HTTPPage(200, [], type: HTTPPage.json))
         case .end(let status?):
             let line = Self.line(for: status)
             return hasBegun
-                ? .end(line) : .page(GatewayPage(HTTPStatus(status.code).number, line, type: GatewayPage.json))
+                ? .end(line) : .page(HTTPPage(HTTPStatus(status.code).number, line, type: HTTPPage.json))
         }
     }
 

@@ -1,7 +1,7 @@
 internal import RaftTransport
 
 /// Gives a stream its messages while the body of its request is still arriving.
-final class GatewayFeed: @unchecked Sendable {
+final class GatewayFeed: HTTPBodyReader, @unchecked Sendable {
     // @unchecked: only the connection's event loop uses it.
     /// The maximum size of one message. Those of streams have at most two keys.
     static let maximumBytes = 64 << 10

@@ -2,7 +2,7 @@ internal import RaftTransport
 
 /// The pages that tell a node's version and health.
 struct NodePages {
-    typealias Deliver = @Sendable (GatewayPage) -> Void
+    typealias Deliver = @Sendable (HTTPPage) -> Void
 
     /// The checks of `/livez` and `/readyz`, with the names that etcd has for them.
     private enum Check: String {
@@ -22,10 +22,10 @@ struct NodePages {
             parts.count == 1 || parts.dropFirst() == [$0.rawValue[...]]
         }
         guard ["/health", "/version"].contains(request.path) || checks?.isEmpty == false else {
-            return deliver(GatewayPage(404, "404 page not found\n"))
+            return deliver(HTTPPage(404, "404 page not found\n"))
         }
         guard ["GET", "HEAD"].contains(request.method) else {
-            return deliver(GatewayPage(405, "Method Not Allowed\n", allow: "GET"))
+            return deliver(HTTPPage(405, "Method Not Allowed\n", allow: "GET"))
         }
         let caller = EtcdCaller(principal, timeout: request.timeout ?? .seconds(5))
         let query = request.query.split(separator: "&")
@@ -33,13 +33,13 @@ struct NodePages {
             let isVerbose = query.contains { $0 == "verbose" || $0.hasPrefix("verbose=") }
             let chosen = checks.filter { !query.contains("exclude=\($0.rawValue)") }
             run(chosen[...], caller, lines: "", hasFailed: false) { lines, hasFailed in
-                deliver(hasFailed ? GatewayPage(503, lines) : GatewayPage(200, (isVerbose ? lines : "") + "ok\n"))
+                deliver(hasFailed ? HTTPPage(503, lines) : HTTPPage(200, (isVerbose ? lines : "") + "ok\n"))
             }
         } else if request.path == "/health" {
             tellHealth(isSerializable: query.contains("serializable=true"), caller, deliver)
         } else {
             let text = "{\"etcdserver\":\"\(EtcdServices.version)\",\"etcdcluster\":\"\(EtcdServices.clusterVersion)\"}"
-            deliver(GatewayPage(200, text, type: GatewayPage.json))
+            deliver(HTTPPage(200, text, type: HTTPPage.json))
         }
     }
 
@@ -80,11 +80,11 @@ struct NodePages {
         }
     }
 
-    private static func health(_ problem: String?) -> GatewayPage {
+    private static func health(_ problem: String?) -> HTTPPage {
         var text = JSONPrinter()
         text.put(problem == nil ? "{\"health\":\"true\",\"reason\":" : "{\"health\":\"false\",\"reason\":")
         text.put(string: (problem ?? "").utf8)
         text.put("}")
-        return GatewayPage(problem == nil ? 200 : 503, text.bytes, type: GatewayPage.json)
+        return HTTPPage(problem == nil ? 200 : 503, text.bytes, type: HTTPPage.json)
     }
 }

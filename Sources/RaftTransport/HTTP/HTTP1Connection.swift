@@ -2,41 +2,27 @@ internal import DequeModule
 internal import NIOCore
 internal import NIOHTTP1
 internal import Raft
-internal import RaftTransport
 
-/// Serves one HTTP/1.1 connection with the JSON gateway. The handlers below it pass on one request at a time.
-final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
+/// Serves one HTTP/1.1 connection with an ``HTTPService``, within the limits for time and memory.
+///
+/// The handlers below it pass on one request at a time.
+final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unchecked Sendable {
     // @unchecked: all mutable state belongs to the event loop's thread.
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    private enum Phase {
-        case idle
-        case receiving(HTTPRequestHead, ByteBuffer)
-        /// The response is not complete. The handler must be told about its progress if it has many parts.
-        case answering((any MessageStreamHandler)?, hasBegun: Bool, isKeptAlive: Bool)
-        /// The last response of the connection is complete, but may not have left yet.
-        case closing
-    }
-
-    /// A part of a response that waits until the socket takes more.
-    private enum Output {
-        /// - Parameter handler: is told when the part has left.
-        case body(ByteBuffer, handler: (any MessageStreamHandler)?)
-        case end
-    }
-
     private let connection: AcceptedConnection
-    private let gateway: Gateway
-    private let answers: AnswerQueue<GatewayAnswer>
+    private let service: Service
+    private let input: UnparsedInput
+    private let answers: AnswerQueue<Service.Answer>
     private let eventLoop: any EventLoop
     private var limits: TransportLimits { connection.limits }
 
     private var context: ChannelHandlerContext?
     private var phase = Phase.idle
     /// When the current phase began.
-    private var phaseSince = NIODeadline.now()
-    private var batch: [GatewayAnswer] = []
+    private var phaseSince: NIODeadline
+    private var batch: [Service.Answer] = []
     private var queue: Deque<Output> = []
     private var queuedBytes = 0
     private var isSending = false
@@ -46,21 +32,26 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     private var isWaitingForMemory = false
     /// When the socket became full; nil if it is not.
     private var fullSince: NIODeadline?
-    /// What the current request has asked for, and who takes the rest of its body if it is being answered already.
-    private var current: (isHead: Bool, requiresLeader: Bool, feed: GatewayFeed?) = (false, false, nil)
+    private var exchange = HTTPExchange()
+    private var isHeadRequest = false
+    /// For how many checks a header has been incomplete.
+    private var incompleteSeconds = 0
     private var timer: RepeatedTask?
     /// Whether the next response is the last. Closing an idle connection instead could lose a request on its way.
     private var shouldMove = false
 
-    /// The time limit for one request to arrive.
-    private static let patience = TimeAmount.seconds(30)
+    /// The time limits for the header of a request to arrive, and for its body.
+    private static var headSeconds: Int { 10 }
+    private static var patience: TimeAmount { .seconds(30) }
     /// A body waits in pieces of this size, so that its memory is released as the client reads it.
-    private static let pieceBytes = 128 << 10
+    private static var pieceBytes: Int { 128 << 10 }
 
-    init(_ connection: AcceptedConnection, _ services: EtcdServices, on eventLoop: any EventLoop) {
+    init(_ connection: AcceptedConnection, _ service: Service, input: UnparsedInput, on eventLoop: any EventLoop) {
         self.connection = connection
+        self.service = service
+        self.input = input
         self.eventLoop = eventLoop
-        gateway = Gateway(services: services, eventLoop: eventLoop)
+        phaseSince = eventLoop.now
         answers = AnswerQueue(eventLoop, memory: connection.memory.answers)
     }
 
@@ -87,9 +78,9 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         context = nil
         timer?.cancel()
         answers.close()
-        if case .answering(let handler, _, _) = phase { handler?.ended() }
+        exchange.observer?.ended()
         phase = .idle
-        current.feed = nil
+        exchange = HTTPExchange()
         queue = []
         connection.memory.close()
     }
@@ -102,27 +93,25 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         }
         if case .closing = phase { closeIfSent() }
         // The time between requests begins when the response has left.
-        if !queue.isEmpty || isWaitingForMemory { phaseSince = .now() }
-        let time = NIODeadline.now() - phaseSince
-        if gateway.services.backend.isRemoved, isLasting {
-            context?.close(promise: nil)
-            return
+        if !queue.isEmpty || isWaitingForMemory { phaseSince = eventLoop.now }
+        if service.hasEnded, isLasting { return close() }
+        let time = eventLoop.now - phaseSince
+        switch phase {
+        case .idle where queue.isEmpty && input.byteCount > 0:
+            incompleteSeconds += 1
+            if incompleteSeconds > Self.headSeconds { input.fail(.invalidEOFState) }
+        case .idle, .closing: if time > limits.idleTimeout.timeAmount { close() }
+        case .receiving: if time > Self.patience { refuse(.slow, then: .closing) }
+        case .draining: if time > Self.patience { close() }
+        case .answering: exchange.everySecond?()
         }
-        if current.requiresLeader, case .answering(.some, _, _) = phase, gateway.services.backend.hasLostLeader {
-            answers.post(.end(EtcdError.noLeader))
-        }
-        let isLate =
-            switch phase {
-            case .idle, .closing: time > limits.idleTimeout.timeAmount
-            case .receiving: time > Self.patience
-            case .answering: false
-            }
-        if isLate { context?.close(promise: nil) }
     }
+
+    private func close() { context?.close(promise: nil) }
 
     private func stallReason(_ context: ChannelHandlerContext) -> String? {
         guard let fullSince else { return nil }
-        let isStream = if case .answering(.some, _, _) = phase { true } else { false }
+        let isStream = exchange.observer != nil
         let isCostly = connection.memory.isCostly(queuedBytes: queuedBytes, answerBytes: isStream ? 0 : queuedBytes)
         let timeout = isCostly ? limits.stallTimeout : limits.pauseTimeout
         guard eventLoop.now - fullSince > timeout.timeAmount, !context.hasSentData(within: timeout.timeAmount) else {
@@ -135,14 +124,14 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     private var isLasting: Bool {
         switch phase {
         case .idle: queue.isEmpty
-        case .receiving, .closing: false
-        case .answering(let handler, _, _): handler != nil
+        case .receiving, .draining, .closing: false
+        case .answering: exchange.observer != nil
         }
     }
 
     private func enter(_ phase: Phase) {
         self.phase = phase
-        phaseSince = .now()
+        phaseSince = eventLoop.now
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -150,7 +139,22 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         context.fireUserInboundEventTriggered(event)
     }
 
-    func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        guard let error = error as? HTTPParserError, awaitsInput else { return close() }
+        switch error {
+        case .headerOverflow: refuse(.largeHead, then: .closing)
+        case .invalidEOFState: refuse(.slow, then: .closing)
+        default: refuse(.malformed, then: .closing)
+        }
+    }
+
+    /// Whether no response is under way, and another one may follow.
+    private var awaitsInput: Bool {
+        switch phase {
+        case .idle, .receiving: queue.isEmpty
+        case .answering, .draining, .closing: false
+        }
+    }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         fullSince = context.channel.isWritable ? nil : eventLoop.now
@@ -161,41 +165,55 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
     // MARK: Requests
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        input.noteParsed()
+        incompleteSeconds = 0
         switch unwrapInboundIn(data) {
-        case .head(let head):
-            if case .closing = phase { return }
-            enter(.receiving(head, ByteBuffer()))
-            if head.headers[canonicalForm: "expect"].contains(where: { $0.lowercased() == "100-continue" }) {
-                write(.head(HTTPResponseHead(version: head.version, status: .continue)))
-                context.flush()
-            }
-            // A client that sends chunks may wait for an answer before it sends more.
-            guard head.headers.contains(name: "transfer-encoding") else { return }
-            var request = request(head, body: [])
-            guard gateway.services.hasStreams(request) else { return }
-            request.feed = GatewayFeed()
-            answer(request, head)
+        case .head(let head): receive(head, context)
         case .body(var bytes):
-            if let feed = current.feed { return feed.append(bytes.readableBytesView) }
+            if let reader = exchange.bodyReader { return reader.append(bytes.readableBytesView) }
             guard case .receiving(let head, var body) = phase else { return }
-            // What is too much is read, but not kept: the client would not see an answer before it has sent everything.
-            guard body.readableBytes <= limits.maximumMessageBytes else { return }
+            guard body.readableBytes + bytes.readableBytes <= service.maximumBodyBytes else { return refuseBody() }
+            // The phase must not share the buffer, or each part would copy it.
             phase = .idle
             body.writeBuffer(&bytes)
             phase = .receiving(head, body)
             if body.readableBytes > MemoryShare.smallBytes { reserveMemory(for: head, context) }
         case .end:
-            if let feed = current.feed { return feed.finish() }
+            if let reader = exchange.bodyReader { return reader.finish() }
+            if case .draining = phase {
+                enter(.closing)
+                return closeIfSent()
+            }
             guard case .receiving(let head, let body) = phase else { return }
-            answer(head, body)
+            answer(head, by: service.begin(HTTPHead(head), body: Array(buffer: body), answers: answers))
         }
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) {
+        if input.byteCount > HTTPHead.maximumBytes, awaitsInput { input.fail(.headerOverflow) }
+        context.fireChannelReadComplete()
+    }
+
+    private func receive(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        if case .closing = phase { return }
+        isHeadRequest = head.method == .HEAD
+        guard HTTPHead(head).byteCount <= HTTPHead.maximumBytes else { return refuse(.largeHead, then: .draining) }
+        guard head.declaredBodyBytes ?? 0 <= service.maximumBodyBytes else { return refuseBody() }
+        enter(.receiving(head, ByteBuffer()))
+        if head.headers[canonicalForm: "expect"].contains(where: { $0.lowercased() == "100-continue" }) {
+            write(.head(HTTPResponseHead(version: head.version, status: .continue)))
+            context.flush()
+        }
+        // A client that sends chunks may wait for an answer before it sends more.
+        guard head.headers.contains(name: "transfer-encoding") else { return }
+        if let early = service.beginBeforeBody(HTTPHead(head), answers: answers) { answer(head, by: early) }
     }
 
     /// Counts a large request. If there is no room for it, reads nothing more until there is.
     private func reserveMemory(for head: HTTPRequestHead, _ context: ChannelHandlerContext) {
         guard reservedBytes == 0, !isWaitingForMemory else { return }
-        let most = limits.maximumMessageBytes
-        let size = head.headers.first(name: "content-length").flatMap { Int($0) }.map { min(max($0, 1), most) } ?? most
+        let most = service.maximumBodyBytes
+        let size = head.declaredBodyBytes.map { min(max($0, 1), most) } ?? most
         guard !connection.memory.requests.hasRoom else { return reserve(size) }
         isWaitingForMemory = true
         _ = context.channel.setOption(.autoRead, value: false)
@@ -216,28 +234,27 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         connection.memory.requests.change(by: reservedBytes)
     }
 
-    private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) {
-        guard body.readableBytes <= limits.maximumMessageBytes else {
-            enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove))
-            return answers.post(.page(.tooLarge(limits.maximumMessageBytes)))
-        }
-        answer(request(head, body: Array(body.readableBytesView)), head)
+    private func releaseRequestMemory() {
+        if reservedBytes > 0 { connection.memory.requests.change(by: -reservedBytes) }
+        reservedBytes = 0
     }
 
-    private func request(_ head: HTTPRequestHead, body: [UInt8]) -> GatewayRequest {
-        var headers = CallHeaders()
-        headers.method = head.method.rawValue
-        headers.path = head.uri
-        headers.timeoutText = head.headers.first(name: "grpc-timeout")
-        headers.requiresLeader = head.headers.first(name: "grpc-metadata-hasleader") == "true"
-        return GatewayRequest(headers, body: body)
+    private func answer(_ head: HTTPRequestHead, by exchange: HTTPExchange) {
+        self.exchange = exchange
+        // The parser reads nothing more after a request for another protocol.
+        let isLast = shouldMove || service.hasEnded || head.headers.contains(name: "upgrade")
+        enter(.answering(hasBegun: false, isKeptAlive: head.isKeepAlive && !isLast))
     }
 
-    private func answer(_ request: GatewayRequest, _ head: HTTPRequestHead) {
-        current = (head.method == .HEAD, request.requiresLeader, request.feed)
-        enter(.answering(nil, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove))
-        let handler = gateway.begin(request, on: connection) { [answers] answer in answers.post(answer) }
-        phase = .answering(handler, hasBegun: false, isKeptAlive: head.isKeepAlive && !shouldMove)
+    private func refuseBody() { refuse(.largeBody(maximumBytes: service.maximumBodyBytes), then: .draining) }
+
+    /// Sends the last response of the connection.
+    private func refuse(_ refusal: HTTPRefusal, then next: Phase) {
+        guard context?.channel.isActive == true else { return enter(.closing) }
+        releaseRequestMemory()
+        send(service.page(for: refusal), isKeptAlive: false)
+        enter(next)
+        sendQueued()
     }
 
     // MARK: Responses
@@ -253,25 +270,27 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         sendQueued()
     }
 
-    private func send(_ answer: GatewayAnswer) {
-        guard case .answering(let handler, let hasBegun, let isKeptAlive) = phase else { return }
-        if reservedBytes > 0 { connection.memory.requests.change(by: -reservedBytes) }
-        reservedBytes = 0
+    private func send(_ answer: Service.Answer) {
+        guard case .answering(let hasBegun, let isKeptAlive) = phase else { return }
+        releaseRequestMemory()
         switch answer.part(hasBegun: hasBegun) {
-        case .page(let page):
-            var headers = HTTPHeaders([("Content-Type", page.type), ("Content-Length", "\(page.body.count)")])
-            if let allow = page.allow { headers.add(name: "Allow", value: allow) }
-            begin(HTTPResponseStatus(statusCode: page.status), headers, isKeptAlive)
-            finish(page.body, handler, isKeptAlive)
+        case .page(let page): send(page, isKeptAlive: isKeptAlive)
         case .line(let line):
             if !hasBegun {
                 // Without a length, the parts are sent as chunks.
-                begin(.ok, HTTPHeaders([("Content-Type", GatewayPage.json)]), isKeptAlive)
-                phase = .answering(handler, hasBegun: true, isKeptAlive: isKeptAlive)
+                begin(.ok, HTTPHeaders([("Content-Type", service.streamType)]), isKeptAlive)
+                phase = .answering(hasBegun: true, isKeptAlive: isKeptAlive)
             }
-            enqueue(line, for: handler)
-        case .end(let line): finish(line ?? [], handler, isKeptAlive)
+            enqueue(line, for: exchange.observer)
+        case .end(let line): finish(line ?? [], isKeptAlive)
         }
+    }
+
+    private func send(_ page: HTTPPage, isKeptAlive: Bool) {
+        var headers = HTTPHeaders([("Content-Type", page.type), ("Content-Length", "\(page.body.count)")])
+        if let allow = page.allow { headers.add(name: "Allow", value: allow) }
+        begin(HTTPResponseStatus(statusCode: page.status), headers, isKeptAlive)
+        finish(page.body, isKeptAlive)
     }
 
     private func begin(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, _ isKeptAlive: Bool) {
@@ -280,17 +299,18 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         write(.head(HTTPResponseHead(version: .http1_1, status: status, headers: headers)))
     }
 
-    private func finish(_ body: [UInt8], _ handler: (any MessageStreamHandler)?, _ isKeptAlive: Bool) {
-        handler?.ended()
-        if !current.isHead { enqueue(body, for: nil) }
-        current = (false, false, nil)
+    private func finish(_ body: [UInt8], _ isKeptAlive: Bool) {
+        exchange.observer?.ended()
+        exchange = HTTPExchange()
+        if !isHeadRequest { enqueue(body, for: nil) }
+        isHeadRequest = false
         queue.append(.end)
         enter(isKeptAlive ? .idle : .closing)
     }
 
     private func write(_ part: HTTPServerResponsePart) { context?.write(wrapOutboundOut(part), promise: nil) }
 
-    private func enqueue(_ body: [UInt8], for handler: (any MessageStreamHandler)?) {
+    private func enqueue(_ body: [UInt8], for handler: (any HTTPStreamObserver)?) {
         queuedBytes += body.count
         for start in stride(from: 0, to: body.count, by: Self.pieceBytes) {
             let end = min(start + Self.pieceBytes, body.count)
@@ -326,4 +346,26 @@ final class HTTP1Connection: ChannelInboundHandler, @unchecked Sendable {
         let unsent = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
         if unsent ?? 0 == 0 { context.close(promise: nil) }
     }
+}
+
+private enum Phase {
+    case idle
+    case receiving(HTTPRequestHead, ByteBuffer)
+    /// The response is not complete.
+    case answering(hasBegun: Bool, isKeptAlive: Bool)
+    /// The request is refused, and the rest of it is dropped. Most clients read no answer before they have sent everything.
+    case draining
+    /// The last response of the connection is complete, but may not have left yet.
+    case closing
+}
+
+/// A part of a response that waits until the socket takes more.
+private enum Output {
+    /// - Parameter handler: is told when the part has left.
+    case body(ByteBuffer, handler: (any HTTPStreamObserver)?)
+    case end
+}
+
+extension HTTPRequestHead {
+    fileprivate var declaredBodyBytes: Int? { headers.first(name: "content-length").flatMap { Int($0) } }
 }

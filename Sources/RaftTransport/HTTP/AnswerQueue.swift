@@ -1,9 +1,8 @@
-internal import NIOCore
+package import NIOCore
 internal import Raft
-internal import RaftTransport
 
 /// An answer whose bytes count in the memory account while it waits for its connection.
-protocol CountedAnswer: Sendable {
+package protocol CountedAnswer: Sendable {
     /// Its size if it is large, else 0.
     var countedBytes: Int { get }
     /// Returns the failure that takes its place; nil for a message of a stream, which must not be left out.
@@ -11,7 +10,7 @@ protocol CountedAnswer: Sendable {
 }
 
 /// Passes answers from any thread to a connection on its event loop. Many answers cost one wake-up.
-final class AnswerQueue<Answer: CountedAnswer>: Sendable {
+package final class AnswerQueue<Answer: CountedAnswer>: Sendable {
     private struct State {
         var answers: [Answer] = []
         /// Takes the answers, on the event loop. Nil before the connection has begun, and after its end.
@@ -22,16 +21,16 @@ final class AnswerQueue<Answer: CountedAnswer>: Sendable {
     private let state = Locked(State())
     private let memory: MemoryShare
 
-    init(_ eventLoop: any EventLoop, memory: MemoryShare) {
+    package init(_ eventLoop: any EventLoop, memory: MemoryShare) {
         self.eventLoop = eventLoop
         self.memory = memory
     }
 
-    func open(_ take: @escaping @Sendable () -> Void) { state.withLock { $0.take = take } }
+    package func open(_ take: @escaping @Sendable () -> Void) { state.withLock { $0.take = take } }
 
     /// Counts a large answer at once, because the next one may be built before the connection has taken it. The
     /// connection releases those bytes.
-    func post(_ answer: Answer) {
+    package func post(_ answer: Answer) {
         let byteCount = answer.countedBytes
         if byteCount > 0 {
             if let status = memory.overrun, let failure = answer.replaced(by: status) { return post(failure) }
@@ -46,10 +45,10 @@ final class AnswerQueue<Answer: CountedAnswer>: Sendable {
     }
 
     /// Moves all waiting answers into `empty`.
-    func takeAll(into empty: inout [Answer]) { state.withLock { swap(&$0.answers, &empty) } }
+    package func takeAll(into empty: inout [Answer]) { state.withLock { swap(&$0.answers, &empty) } }
 
     /// Drops everything that waits and comes later.
-    func close() {
+    package func close() {
         let dropped = state.withLock { state in
             defer { state = State(isClosed: true) }
             return state

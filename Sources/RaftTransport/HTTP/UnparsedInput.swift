@@ -1,0 +1,25 @@
+internal import NIOCore
+internal import NIOHTTP1
+
+/// Measures what the HTTP parser has taken without a result. The parser itself would wait for a header without end.
+final class UnparsedInput: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    private(set) var byteCount = 0
+    /// Nil once the input has failed.
+    private var context: ChannelHandlerContext?
+
+    func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+    func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard self.context != nil else { return }
+        byteCount += unwrapInboundIn(data).readableBytes
+        context.fireChannelRead(data)
+    }
+
+    func noteParsed() { byteCount = 0 }
+
+    /// Drops all further input. NIO allows a response without a request only after an error of the parser.
+    func fail(_ error: HTTPParserError) { context.take()?.fireErrorCaught(error) }
+}
