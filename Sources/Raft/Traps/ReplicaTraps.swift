@@ -15,19 +15,30 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// 0 to 2; no majority of the members has the same. It stays 0 where the process has nothing else to serve.
     let turn = Atomic(0)
     private let gate: ServingGate?
+    private let hasReplica: Bool
     /// The ``Configuration/applicationVersion`` of the program, and the one that the group has.
     private let programVersion: UInt32
     private let versionInForce = Atomic<UInt32>(0)
 
     init(
         _ ledger: TrapLedger, cluster: String, version: UInt32 = 0, node: MessageQueue<Message>,
-        gate: ServingGate? = nil
+        gate: ServingGate? = nil, hasReplica: Bool = true
     ) {
         self.ledger = ledger
         self.cluster = cluster
         self.node = node
         self.gate = gate
+        self.hasReplica = hasReplica
         programVersion = version
+    }
+
+    /// For code that a host runs for a group of which it has no replica. Only the ``HoldExchange`` passes its holds on.
+    ///
+    /// - Parameter loop: may wait for the disk.
+    package convenience init(_ ledger: TrapLedger, withoutReplicaOf cluster: String, on loop: any Loop) {
+        let node = MessageQueue<Message>(loop: loop)
+        _ = node.close()
+        self.init(ledger, cluster: cluster, node: node, hasReplica: false)
     }
 
     package var isHolding: Bool { ledger.isHolding }
@@ -273,8 +284,21 @@ package final class ReplicaTraps: @unchecked Sendable {
         }
     }
 
+    /// Does what a replica does when it finds the note in its log.
+    private func keep(_ note: TrapNote) {
+        switch note {
+        case .hold(let number, let build, let subject): learn(subject, number: number, build: build)
+        case .withdrawal(let number): unlearn(number)
+        case .testimony, .passed: break
+        }
+    }
+
     /// - Parameter done: gets false if it is worth sending again at once. A leader that waits itself does not answer.
     func send(_ note: TrapNote, done: @escaping @Sendable (Bool) -> Void) {
+        guard hasReplica else {
+            node.loop.post(Block { [self] in keep(note) })
+            return done(true)
+        }
         let call = PendingBarrier { result in
             // A leader of 0.4.0 cannot read it, and logs each attempt.
             if case .failure(let error) = result { done(error.code == .corrupt) } else { done(true) }

@@ -106,9 +106,7 @@ extension ActorGroup.Command {
         guard let kind = try? Head.text(from: &reader), let id = try? Head.text(from: &reader),
             let name = try? Head.text(from: &reader)
         else { return nil }
-        return TrapSubject(
-            .command, key: "\(kind)/\(name)/\(id)", family: "\(kind)/\(name)",
-            text: "message \(name) to \(kind) \(id.debugDescription)")
+        return TrapSubject(message: name, to: kind, id)
     }
 }
 

@@ -48,6 +48,17 @@ extension TrapSubject {
             self.init(query: bytes, named: name)
             return
         }
+        self.init(query: name, of: id)
+    }
+
+    package init(message name: String, to kind: String, _ id: String) {
+        self.init(
+            .command, key: "\(kind)/\(name)/\(id)", family: "\(kind)/\(name)",
+            text: "message \(name) to \(kind) \(id.debugDescription)")
+    }
+
+    /// - Parameter name: with the actor's kind, as in `account/balance`.
+    package init(query name: String, of id: String) {
         self.init(.query, key: "\(name)/\(id)", family: name, text: "query \(name) of \(id.debugDescription)")
     }
 

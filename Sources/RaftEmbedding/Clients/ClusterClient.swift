@@ -164,7 +164,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     }
 
     /// Returns the first answer that differs from `last`.
-    private func change(
+    func change(
         of request: AskRequest, after last: AskResponse?, until deadline: Duration?
     ) async throws(RaftClientError) -> AskResponse {
         var request = request

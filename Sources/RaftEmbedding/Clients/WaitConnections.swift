@@ -28,7 +28,8 @@ final class WaitConnections: Sendable {
         for lane in lanes.withLock({ $0 }) ?? [] { await lane.client.close(group: group) }
     }
 
-    private func take() -> CallRouter? {
+    /// Returns nil after ``close()``.
+    func take() -> CallRouter? {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return nil }
             defer { kept = lanes }
@@ -40,7 +41,7 @@ final class WaitConnections: Sendable {
     }
 
     /// Returns the clients that are no longer needed. Two idle ones stay, because most waits come back at once.
-    private func giveBack(_ client: CallRouter) -> [CallRouter] {
+    func giveBack(_ client: CallRouter) -> [CallRouter] {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return [] }
             defer { kept = lanes }

@@ -56,9 +56,9 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         call.answering { () throws(RPCStatus) in
             let request = try InGroupRequest(decoding: call.request)
             try checkGeneration(of: request, from: call.principal)
-            guard var caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster,
-                request.relayCount > 0
-            else { throw RPCStatus(refusing: "a relayed call needs a caller of this cluster, and a count of relays") }
+            guard var caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster else {
+                throw RPCStatus(refusing: "a relayed call needs a caller of this cluster")
+            }
             caller.noteForwarding(by: call.principal)
             route(try admit(request, of: caller, in: call, forHost: caller.role == .peer))
         }

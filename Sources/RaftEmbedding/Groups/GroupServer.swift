@@ -10,6 +10,8 @@ final class GroupServer<Node: ServingNode>: Sendable {
     let wire: HostWire
 
     let replicas: LocalReplicas<Node>
+    /// Runs the program's code for the calls of clients.
+    let clientThreads: WorkerPool
     private let clients: GroupClientService<Node>
     /// Nil unless the host runs actors.
     private let memory: MemoryMonitor<Node>?
@@ -81,6 +83,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
             timers: timers)
         let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
         let calls = WorkerPool(name: "raft-clients", threadCount: threads.decodingCount, timers: timers)
+        clientThreads = calls
         let builds = WorkerPool(
             name: "raft-builds", threadCount: threads.buildingCount, isBackground: true, deadline: .seconds(30),
             timers: timers)
@@ -175,10 +178,11 @@ final class GroupServer<Node: ServingNode>: Sendable {
         wire.serve(HostMethods.release, check.serve)
     }
 
-    /// Serves ``HostMethods/inGroup`` to this host's own program.
+    /// Serves ``HostMethods/inGroup`` to this host's own program, and ``HostMethods/relay`` for its HTTP clients.
     var localCalls: DirectService {
         var table = ServiceTable()
         table.register(HostMethods.inGroup, clients.serveHost)
+        table.register(HostMethods.relay, clients.serveRelayed)
         return DirectService(table, principal: shared.principal)
     }
 

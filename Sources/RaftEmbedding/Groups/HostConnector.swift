@@ -4,17 +4,19 @@
 struct HostConnector<Node: ServingNode>: Connector {
     /// Weak, because a program may keep a client after its host has stopped.
     weak let server: GroupServer<Node>?
+    /// The method that carries all calls.
+    var carrier = HostMethods.inGroup
 
     func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
         let unknown = RPCStatus(.unavailable, "its address is not known yet", wasSent: false)
         guard let server, let id = NodeID(endpoint: endpoint) else { throw unknown }
         let generation = { @Sendable [weak host = server.host] in host?.generation.id ?? 0 }
-        guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls), generation) }
+        guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls), carrier, generation) }
         let address = await withCheckedContinuation { found in
             server.host.findAddress(of: id) { found.resume(returning: $0) }
         }
         guard let address else { throw unknown }
-        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout), generation)
+        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout), carrier, generation)
     }
 }
 
@@ -29,11 +31,14 @@ extension NodeID {
 
 private final class PeerChannel: ChannelWrapper, DirectChannel {
     let base: any Channel
+    private let carrier: Method
     /// An empty host takes that of the others after its start.
     private let generation: @Sendable () -> UInt64
 
-    init(_ base: any Channel, _ generation: @escaping @Sendable () -> UInt64) {
-        (self.base, self.generation) = (base, generation)
+    init(_ base: any Channel, _ carrier: Method, _ generation: @escaping @Sendable () -> UInt64) {
+        self.base = base
+        self.carrier = carrier
+        self.generation = generation
     }
 
     var direct: (any DirectChannel)? { base.direct == nil ? nil : self }
@@ -44,7 +49,7 @@ private final class PeerChannel: ChannelWrapper, DirectChannel {
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
     ) {
         base.direct?.call(
-            HostMethods.inGroup, InGroupRequest.adding(generation: generation(), to: request), timeout: timeout,
+            carrier, InGroupRequest.adding(generation: generation(), to: request), timeout: timeout,
             endsInDoubt: endsInDoubt, completion: completion)
     }
 
@@ -53,10 +58,10 @@ private final class PeerChannel: ChannelWrapper, DirectChannel {
     {
         let request = InGroupRequest.adding(generation: generation(), to: request)
         do {
-            return try await base.call(HostMethods.inGroup, request, timeout: timeout, endsInDoubt: endsInDoubt)
+            return try await base.call(carrier, request, timeout: timeout, endsInDoubt: endsInDoubt)
         } catch {
             if error.code == .unimplemented {
-                throw RPCStatus(RaftError(.unavailable, "its release takes no calls from other hosts; upgrade it"))
+                throw RPCStatus(RaftError(.unavailable, "its release takes no such calls from other hosts; upgrade it"))
             }
             throw translated(error)
         }

@@ -1,6 +1,7 @@
 package import CoreMetrics
 package import Logging
 package import NIOCore
+internal import NIOPosix
 package import Raft
 internal import RaftProtocol
 package import RaftStorage
@@ -124,6 +125,16 @@ package final class SharedServices: Sendable {
 
     /// Offers methods to the clients of a host. They may be called on any thread.
     package func serve(clients: ServiceTable) { server.serve(.client, clients, on: resources.loops.clients) }
+
+    /// Offers HTTP/1.1 to the clients of a host. It never uses the loop of Raft, so that parsing delays no heartbeat.
+    package func serveHTTP<Service: HTTPService>(
+        to roles: Set<Role>, _ service: @escaping @Sendable (AcceptedConnection) -> Service
+    ) {
+        let loops = resources.loops.clients ?? MultiThreadedEventLoopGroup.singleton
+        server.serve(protocol: "http/1.1", to: roles, on: loops) { connection, channel in
+            try connection.serve(service(connection), on: channel)
+        }
+    }
 
     /// Offers methods to administrators, and begins to watch the certificates and the audit log.
     package func serve(admin: ServiceTable, onReload: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
