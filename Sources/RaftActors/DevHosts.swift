@@ -67,6 +67,8 @@ struct DevHosts: SupervisedCluster {
         return """
             \(table.text(color: Console.usesColor))
             Ready. Run clients in another terminal, \(isFound ? "in this directory" : "with RAFT_CONTEXT=\(layout.contextFile)")
+            This lists the calls over HTTP. To make one, append /KIND/ID/NAME --json '{}':
+              \(layout.curlCommand("/actors"))
             A node that you kill \(restarts ? "comes back" : "stays down (--no-restart)").
             Ctrl-C stops the nodes; the same command starts them again with their data.
 

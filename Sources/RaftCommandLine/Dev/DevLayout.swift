@@ -36,6 +36,18 @@ package struct DevLayout {
     private func certificate(_ name: String) -> String { "\(directory)/\(stem(name)).pem" }
     private func key(_ name: String) -> String { "\(directory)/\(stem(name))-key.pem" }
 
+    /// A line for a shell that gets a page from the first node, as the client.
+    package func curlCommand(_ path: String) -> String {
+        func word(_ file: String) -> String {
+            let text = Self.shown(file)
+            if text.allSatisfy({ $0.isLetter || $0.isNumber || "/._-".contains($0) }) { return text }
+            return "'" + text.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
+        }
+        let files =
+            "--cacert \(word(certificate("ca"))) --cert \(word(certificate("client"))) --key \(word(key("client")))"
+        return "curl \(files) https://\(addresses[0])\(path)"
+    }
+
     /// The arguments of `raft` that give a node its identity, address and data.
     package func serveArguments(_ id: Int, data: String) -> [String] {
         [

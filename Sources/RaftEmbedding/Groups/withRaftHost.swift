@@ -102,7 +102,7 @@ public func withRaftHost<Machine: Application, Value: Sendable>(
 
 func withApplicationHost<Machine: Application, Value: Sendable>(
     _ settings: ProcessSettings, _ configuration: HostConfiguration, _ clients: ClientRules<Machine>, _ logger: Logger,
-    application: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    httpCalls: JSONCallTable? = nil, application: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
 ) async throws -> Value {
     let server = try await GroupServer<ApplicationNode<Machine>>.open(
@@ -111,7 +111,14 @@ func withApplicationHost<Machine: Application, Value: Sendable>(
         HostedApplication(try application($0))
     }
     let host = ApplicationHost(server)
-    return try await run(server, host.raft) { try await body(host) }
+    let http = httpCalls.map { ActorHTTPServer(server, $0, options: host.raft.client.client.options) }
+    return try await run(server, host.raft) {
+        try await withThrowingDiscardingTaskGroup { tasks in
+            tasks.addTask(executorPreference: http?.makeExecutor()) { await http?.run() }
+            defer { http?.stop() }
+            return try await body(host)
+        }
+    }
 }
 
 private func run<Node, Value: Sendable>(

@@ -1,0 +1,61 @@
+/// Checks the requests of one HTTP connection on its event loop, and passes on those that may reach an actor.
+struct ActorHTTPService: HTTPService {
+    typealias Answer = ActorAnswer
+
+    protocol Server: Sendable {
+        var hasEnded: Bool { get }
+        func recordRefusal(of caller: Principal, _ reason: String)
+        /// Answers the call, now or later.
+        func take(_ call: HTTPCall)
+    }
+
+    let server: any Server
+    let table: JSONCallTable
+    let connection: AcceptedConnection
+    /// Each connection has its own, so that a program's code that hangs there stops no other.
+    let executor: (any TaskExecutor)?
+
+    var streamType: String { EventStream.mediaType }
+    /// Below the limit of other messages, because JSON takes many times its size while it is decoded.
+    var maximumBodyBytes: Int { min(connection.limits.maximumMessageBytes, 1 << 20) }
+    var hasEnded: Bool { server.hasEnded }
+
+    func page(for refusal: HTTPRefusal) -> HTTPPage { HTTPFailure(refusal).page }
+    func beginBeforeBody(_ head: HTTPHead, answers: AnswerQueue<Answer>) -> HTTPExchange? { nil }
+
+    func begin(_ head: HTTPHead, body: [UInt8], answers: AnswerQueue<Answer>) -> HTTPExchange {
+        do throws(HTTPFailure) {
+            guard let request = try ActorRequest(head, table) else {
+                answers.post(.result(Array(table.listing.utf8), isQuery: true))
+                return HTTPExchange()
+            }
+            let call = HTTPCall(
+                request, body: body, slot: try admit(request), on: connection, executor: executor, answers: answers)
+            server.take(call)
+            return HTTPExchange(observer: call.stream)
+        } catch {
+            connection.ended(HTTPCall.method, error.reason.code)
+            answers.post(.failure(error))
+            return HTTPExchange()
+        }
+    }
+
+    /// The group checks the rights again. Refusing here keeps such callers from the program's decoders.
+    private func admit(_ request: ActorRequest) throws(HTTPFailure) -> CallSlot {
+        let caller = connection.principal
+        let method = request.call.method
+        guard method.admits(caller) else { throw denial(method.refusal(of: caller)) }
+        guard request.call.isOpenToClients else {
+            throw denial("\(request.subject.text): only actors and hosts may send it")
+        }
+        guard let slot = connection.beginCall() else {
+            throw HTTPFailure(.overloaded, "too many calls are in progress for \(caller); wait for some to end")
+        }
+        return slot
+    }
+
+    private func denial(_ reason: String) -> HTTPFailure {
+        server.recordRefusal(of: connection.principal, reason)
+        return HTTPFailure(.notAuthorized, reason)
+    }
+}

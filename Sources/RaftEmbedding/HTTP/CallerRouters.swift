@@ -1,0 +1,48 @@
+/// One router for each identity that calls a host over HTTP. All share their connections to the other hosts.
+///
+/// A batch has a single caller, and a caller's sessions must not be used up by another one.
+final class CallerRouters: Sendable {
+    private struct Entry {
+        let router: CallRouter
+        var isUsed = true
+    }
+
+    /// Longer than any call, so that a router without a new call in this time has none at all.
+    private static let idleTime = Duration.seconds(2 * ActorRequest.maximumTimeoutSeconds)
+
+    private let connections: CallRouter
+    private let entries = Locked<[String: Entry]>([:])
+
+    init(sharing connections: CallRouter) { self.connections = connections }
+
+    func router(for caller: Principal) -> CallRouter {
+        entries.withLock { entries in
+            let router = entries[caller.uri]?.router ?? connections.makeRouter(for: caller)
+            entries[caller.uri] = Entry(router: router)
+            return router
+        }
+    }
+
+    /// Ends the sessions of idle callers. Returns when the task is cancelled.
+    func run() async {
+        while (try? await connections.clock.pause(Self.idleTime)) != nil {
+            let idle = entries.withLock { entries in
+                let idle = entries.values.filter { !$0.isUsed }
+                entries = entries.compactMapValues { $0.isUsed ? Entry(router: $0.router, isUsed: false) : nil }
+                return idle
+            }
+            await close(idle)
+        }
+    }
+
+    func close() async {
+        await close(Array(entries.withLock { exchange(&$0, with: [:]) }.values))
+        await connections.close()
+    }
+
+    private func close(_ entries: [Entry]) async {
+        await withDiscardingTaskGroup { tasks in
+            for entry in entries { tasks.addTask { await entry.router.close() } }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+internal import NIOCore
+
+/// An admitted request: translates its body and its results under the rules for traps, and answers it.
+final class HTTPCall: Sendable {
+    /// Metrics and roles are those of the calls that a host gets over our own protocol.
+    static var method: Method { ClientMethods.callGroup }
+
+    let request: ActorRequest
+    let executor: (any TaskExecutor)?
+    /// Nil for a single result.
+    let stream: EventStream?
+    /// A stream does not keep it.
+    private let body: Locked<[UInt8]>
+    /// Nil once the call is answered. A second answer would be taken for that of the connection's next request.
+    private let slot: Locked<CallSlot?>
+    private let connection: AcceptedConnection
+    private let answers: AnswerQueue<ActorAnswer>
+    private let arrival = NIODeadline.now()
+
+    init(
+        _ request: ActorRequest, body: [UInt8], slot: CallSlot, on connection: AcceptedConnection,
+        executor: (any TaskExecutor)?, answers: AnswerQueue<ActorAnswer>
+    ) {
+        self.request = request
+        self.body = Locked(body)
+        self.slot = Locked(slot)
+        self.connection = connection
+        self.executor = executor
+        self.answers = answers
+        stream = request.isStream ? EventStream() : nil
+    }
+
+    var caller: Principal { connection.principal }
+
+    // MARK: The program's code
+
+    /// Returns the message or query as hosts take it. Call it once.
+    func encode(_ traps: ReplicaTraps?) throws -> [UInt8] {
+        if let hold = traps?.refusal(of: request.subject) { throw HTTPFailure(.held, hold.message) }
+        guard let json = String(validating: body.withLock({ exchange(&$0, with: []) }), as: UTF8.self) else {
+            throw HTTPFailure(.invalidJSON, "the body is not UTF-8")
+        }
+        return try run(traps, isApplied: false) {
+            try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key)
+        }
+    }
+
+    func json(of result: [UInt8], _ traps: ReplicaTraps?) throws -> String {
+        let isApplied = !request.call.isQuery
+        do {
+            // Streams at other hosts get the same answer at this moment.
+            return try run(traps, isApplied: isApplied, isEverywhere: request.isStream) {
+                try request.call.decodeResult(result)
+            }
+        } catch {
+            throw error as? HTTPFailure
+                ?? HTTPFailure(.lostResult, "the result cannot be shown as JSON: \(error)", mayHaveApplied: isApplied)
+        }
+    }
+
+    private func run<Value>(
+        _ traps: ReplicaTraps?, isApplied: Bool, isEverywhere: Bool = false, _ body: () throws -> Value
+    ) throws -> Value {
+        guard let traps else { return try body() }
+        return try traps.run(
+            { [self] in request.subject.from(caller.uri) },
+            refuse: { [self] in fail(HTTPFailure(.held, $0.message, mayHaveApplied: isApplied)) },
+            isEverywhere: isEverywhere, body)
+    }
+
+    // MARK: Answers
+
+    func succeed(_ json: String) {
+        guard end(.ok) else { return }
+        connection.answered(Self.method, since: arrival)
+        answers.post(.result(Array((json + "\n").utf8), isQuery: request.call.isQuery))
+    }
+
+    /// Waits until the socket has taken the event, so that a slow client gets only the newest answer.
+    func send(event: String) async {
+        if event.utf8.count > MemoryShare.smallBytes, let status = connection.memory.answers.overrun {
+            fail(HTTPFailure(.overloaded, status.message))
+        }
+        slot.withLock { if $0 != nil { answers.post(.event(Array(event.utf8))) } }
+        await stream?.untilSent()
+    }
+
+    func fail(_ failure: HTTPFailure) {
+        guard end(failure.reason.code) else { return }
+        var failure = failure
+        // A hold refuses a message before its key is looked up.
+        if failure.reason == .held, request.key != nil { failure.mayHaveApplied = true }
+        answers.post(.failure(failure))
+    }
+
+    /// Counts the call, and lets nothing more be sent. Returns false if it had ended already.
+    @discardableResult
+    func end(_ code: RPCStatus.Code) -> Bool {
+        guard slot.withLock({ $0.take() }) != nil else { return false }
+        connection.ended(Self.method, code)
+        return true
+    }
+}

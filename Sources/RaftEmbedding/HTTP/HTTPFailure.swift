@@ -1,0 +1,109 @@
+/// An error as an HTTP client of actors gets it.
+struct HTTPFailure: Error {
+    /// Clients rely on these names and on their statuses: see docs/library/http.md.
+    enum Reason: String {
+        case malformed, invalidJSON, invalidID, invalidKey, invalidParameter, notAQuery
+        case notAuthorized, unknownPath, unknownKind, unknownCall, wrongMethod
+        case tooSlow, tooLarge, unsupportedMediaType, keyReused, refused, overloaded, headerTooLarge
+        case lostResult, unavailable, held, noMemory, needsUpgrade, outcomeUnknown
+
+        var status: Int {
+            switch self {
+            case .malformed, .invalidJSON, .invalidID, .invalidKey, .invalidParameter, .notAQuery: 400
+            case .notAuthorized: 403
+            case .unknownPath, .unknownKind, .unknownCall: 404
+            case .wrongMethod: 405
+            case .tooSlow: 408
+            case .tooLarge: 413
+            case .unsupportedMediaType: 415
+            case .keyReused, .refused: 422
+            case .overloaded: 429
+            case .headerTooLarge: 431
+            case .lostResult: 500
+            case .unavailable, .held, .noMemory, .needsUpgrade: 503
+            case .outcomeUnknown: 504
+            }
+        }
+
+        /// The status under which the metrics count the same failure in our own protocol.
+        var code: RPCStatus.Code {
+            switch self {
+            case .notAuthorized: .permissionDenied
+            case .overloaded: .resourceExhausted
+            case .unavailable: .unavailable
+            case .lostResult, .outcomeUnknown: .unknown
+            default: .invalidArgument
+            }
+        }
+    }
+
+    let reason: Reason
+    let message: String
+    var mayHaveApplied: Bool
+    /// The way to the part of the JSON that is at fault.
+    private var field: [JSONFault.Step]?
+    private var allowedMethods: String?
+
+    init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false) {
+        self.reason = reason
+        self.message = message
+        self.mayHaveApplied = mayHaveApplied
+    }
+
+    init(allowing methods: String) {
+        self.init(.wrongMethod, "this path takes only \(methods)")
+        allowedMethods = methods
+    }
+
+    init(_ refusal: HTTPRefusal) {
+        let reason: Reason =
+            switch refusal {
+            case .malformed: .malformed
+            case .slow: .tooSlow
+            case .largeHead: .headerTooLarge
+            case .largeBody: .tooLarge
+            }
+        self.init(reason, refusal.message)
+    }
+
+    /// For an error on the way to a call's result.
+    init(_ error: any Error) {
+        switch error {
+        case let failure as HTTPFailure: self = failure
+        case let error as RaftClientError:
+            self.init(Self.reason(of: error), error.message, mayHaveApplied: error.outcome == .unknown)
+        case let error as RaftError:
+            self.init(error.jsonFault == nil ? .refused : .invalidJSON, error.message)
+            field = error.jsonFault?.path
+        default: self.init(.refused, "\(error)")
+        }
+    }
+
+    private static func reason(of error: RaftClientError) -> Reason {
+        if error.reason == .held { return .held }
+        if error.code == .outcomeUnknown { return .outcomeUnknown }
+        switch error.reason {
+        // Without this reason, `notAuthorized` is about the certificate of a host.
+        case .node(.notAuthorized): return .notAuthorized
+        case .node(.tooLarge): return .tooLarge
+        case .node(.overloaded): return .overloaded
+        case .node(.unsupportedByMembers): return .needsUpgrade
+        case .noMemory: return .noMemory
+        default: return error.code == .refused ? .refused : .unavailable
+        }
+    }
+
+    /// One line, without its end.
+    var json: String {
+        var text = #"{"reason":"\#(reason.rawValue)","mayHaveApplied":\#(mayHaveApplied)"#
+        if let field {
+            let steps = field.map { step in
+                if case .field(let name) = step { JSONText.quoted(name.cut(toBytes: 255)) } else { step.description }
+            }
+            text += #","field":[\#(steps.joined(separator: ","))]"#
+        }
+        return text + #","message":\#(JSONText.quoted(message))}"#
+    }
+
+    var page: HTTPPage { HTTPPage(reason.status, json + "\n", type: HTTPPage.json, allow: allowedMethods) }
+}
