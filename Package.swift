@@ -220,7 +220,7 @@ package.targets += [
     tests(of: "RaftProtocol"),
     tests(of: "RaftRouting"),
     tests(of: "RaftHosting"),
-    tests(of: "RaftEmbedding", ["CProtobufSpy"]),
+    tests(of: "RaftEmbedding", ["CProtobufSpy", "NIOEmbedded"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors"),
     tests(of: "RaftRuntime"),

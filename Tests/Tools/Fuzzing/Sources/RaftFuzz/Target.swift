@@ -11,7 +11,7 @@ struct Target: Sendable {
     static let all: [Target] = [
         StorageTargets.all, WireTargets.all, ClientTargets.all, TextTargets.all, HandshakeTargets.all, CoreTargets.all,
         EtcdTargets.all, HTTP2Targets.all, HostTargets.all, ProgramTargets.all, FileTargets.all, PartTargets.all,
-        CommandTargets.all, StateTargets.all,
+        CommandTargets.all, StateTargets.all, ActorHTTPTargets.all,
     ].flatMap { $0 }
 }
 

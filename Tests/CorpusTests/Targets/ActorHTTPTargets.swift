@@ -1,0 +1,1 @@
+../../Tools/Fuzzing/Sources/RaftFuzz/ActorHTTPTargets.swift

@@ -1,0 +1,148 @@
+import NIOCore
+import NIOEmbedded
+import Testing
+
+@testable import RaftEmbedding
+
+private struct Shelf: ReplicatedActor {
+    static let kind = "shelf"
+    static let messages: [any ActorMessage<Self>.Type] = [Put.self, Both.self]
+    static let queries: [any ActorQuery<Self>.Type] = [Both.self]
+
+    struct Put: ActorMessage {
+        static let name = "put"
+        var counts: [Int]?
+        func apply(to shelf: inout Shelf) {}
+    }
+    struct Both: ActorMessage, ActorQuery {
+        typealias Target = Shelf
+        static let name = "both"
+        func apply(to shelf: inout Shelf) {}
+        func answer(from shelf: Shelf) -> Int { 0 }
+    }
+}
+
+private enum Shop: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Shelf.self]
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
+/// Answers each call with its name.
+private struct Echo: ActorHTTPService.Server {
+    let hasEnded = false
+    func recordRefusal(of caller: Principal, _ reason: String) {}
+    func take(_ call: HTTPCall) {
+        do { _ = try call.encode(nil) } catch { call.fail(HTTPFailure(error)) }
+        call.succeed(call.request.subject.text)
+    }
+}
+
+private struct Lab {
+    let channel = EmbeddedChannel()
+    let connection: AcceptedConnection
+
+    init() throws {
+        var limits = TransportLimits()
+        limits.maximumCallsInFlightPerCaller = 1
+        limits.maximumMessageBytes = 100
+        connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"), limits: limits)
+        channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
+        let table = JSONCallTable(Shop.self, groups: [])
+        try connection.serve(
+            ActorHTTPService(server: Echo(), table: table, connection: connection, executor: nil), on: channel)
+    }
+
+    func send(_ text: String, wait seconds: Int64 = 0) throws -> String {
+        try channel.writeInbound(ByteBuffer(string: text))
+        channel.embeddedEventLoop.advanceTime(by: .seconds(seconds))
+        var answer = ""
+        while let bytes = try channel.readOutbound(as: ByteBuffer.self) { answer += String(buffer: bytes) }
+        return answer
+    }
+}
+
+private let json = "Content-Type: application/json"
+
+private func post(_ path: String, _ body: String = "", _ fields: [String] = [json]) -> String {
+    (["POST /actors/\(path) HTTP/1.1", "Content-Length: \(body.utf8.count)"] + fields + ["", body])
+        .joined(separator: "\r\n")
+}
+
+@Suite("HTTP requests for actors")
+struct ActorHTTPServiceTests {
+    @Test("Each request gets one answer with its status and reason, and the connection goes on")
+    func requests() throws {
+        let cases: [(request: String, status: Int, part: String)] = [
+            ("GET /actors HTTP/1.1\r\n\r\n", 200, #"[{"kind":"shelf","messages":["both","put"],"queries":["both"]}]"#),
+            (post("shelf/a%2Fb+%00%c3%A9/put"), 200, #"put to shelf "a/b+\0é""#),
+            (post("shelf/../put", "{}", ["content-type: Application/JSON; charset=utf-8"]), 200, #""..""#),
+            (post("shelf/a/both"), 200, "message both"),
+            (post("shelf/a/both?query&timeout=60"), 200, "query shelf/both"),
+            (post("shelf/a/put?query"), 400, "notAQuery"),
+            (post("shelf/a/put", "", [json, "Accept: text/event-stream"]), 400, "notAQuery"),
+            (post("shelf/a/put?timeout=61"), 400, "invalidParameter"),
+            (post("shelf/%ff/put"), 400, "malformed"),
+            (post("shelf/%2/put"), 400, "malformed"),
+            (post("shelf//put"), 400, "invalidID"),
+            (post("shelf/a/put", "", [json, "Idempotency-Key:"]), 400, "invalidKey"),
+            (post("shelf/a/put", "", [json, "Idempotency-Key: 1", "Idempotency-Key: 2"]), 400, "invalidKey"),
+            (post("shelf/a/put", #"{"counts":[1,"x"]}"#), 400, #""mayHaveApplied":false,"field":["counts",1]"#),
+            (post("shelf/a/put", "{"), 400, "invalidJSON"),
+            (post("shelf/a/b/put"), 404, "unknownPath"),
+            (post("box/a/put"), 404, "unknownKind"),
+            (post("shelf/a/take"), 404, "unknownCall"),
+            // A web page can send these without asking.
+            ("GET /actors/shelf/a/put HTTP/1.1\r\n\r\n", 405, "Allow: POST"),
+            ("OPTIONS /actors/shelf/a/put HTTP/1.1\r\n\r\n", 405, "wrongMethod"),
+            (post("shelf/a/put", "", []), 415, "unsupportedMediaType"),
+            (post("shelf/a/put", "{}", ["Content-Type: text/plain;,application/json"]), 415, "unsupportedMediaType"),
+        ]
+        let lab = try Lab()
+        for (request, status, part) in cases {
+            let answer = try lab.send(request)
+            #expect(answer.hasPrefix("HTTP/1.1 \(status)") && answer.contains(part), "\(request)")
+        }
+        #expect(try lab.send(cases.map(\.request).joined()).ranges(of: "Content-Length").count == cases.count)
+        let slot = lab.connection.beginCall()
+        #expect(try lab.send(post("shelf/a/put")).hasPrefix("HTTP/1.1 429"))
+        withExtendedLifetime(slot) {}
+        _ = try lab.channel.finish()
+    }
+
+    @Test("Oversized, slow and malformed requests are refused before their end, and their connection is closed")
+    func refusals() throws {
+        let line = "POST /actors/shelf/a/put HTTP/1.1\r\n"
+        let long = String(repeating: "a", count: 70_000)
+        let cases: [(request: String, seconds: Int64, reason: String)] = [
+            ("\u{1}nonsense", 0, "malformed"),
+            ("\(line)Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 0, "malformed"),
+            ("\(line)Transfer-Encoding: chunked\r\n\r\nzz\r\n", 0, "malformed"),
+            ("\(line)Content-Length: 101\r\nExpect: 100-continue\r\n\r\n", 0, "tooLarge"),
+            ("\(line)Transfer-Encoding: chunked\r\n\r\nfffff\r\n\(long)", 0, "tooLarge"),
+            ("\(line)A: \(long)", 0, "headerTooLarge"),
+            ("\(line)A: \(long)\r\n\r\n", 0, "headerTooLarge"),
+            (line, 11, "tooSlow"),
+            ("\(line)Content-Length: 2\r\n\r\n{", 31, "tooSlow"),
+        ]
+        for (request, seconds, reason) in cases {
+            let lab = try Lab()
+            let answer = try lab.send(request, wait: seconds)
+            #expect(answer.hasPrefix("HTTP/1.1 4") && answer.contains(#""reason":"\#(reason)""#), "\(reason)")
+            lab.channel.embeddedEventLoop.advanceTime(by: .seconds(31))
+            #expect(!lab.channel.isActive)
+        }
+    }
+
+    @Test("An error of the hosts keeps its reason, and whether the message may have been applied")
+    func errors() {
+        let cases: [(RaftClientError.Code, RaftClientError.Reason?, HTTPFailure.Reason)] = [
+            (.refused, .noMemory, .noMemory), (.outcomeUnknown, .noMemory, .outcomeUnknown),
+            (.outcomeUnknown, .held, .held), (.refused, .node(.tooLarge), .tooLarge), (.refused, nil, .refused),
+            (.notAuthorized, .revoked, .unavailable), (.cancelled, nil, .unavailable),
+        ]
+        for (code, reason, expected) in cases {
+            let failure = HTTPFailure(RaftClientError(code, "", reason: reason))
+            #expect(failure.reason == expected && failure.mayHaveApplied == (code == .outcomeUnknown))
+        }
+    }
+}
