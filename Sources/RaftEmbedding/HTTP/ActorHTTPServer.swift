@@ -12,6 +12,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     private static let stopping = HTTPFailure(.unavailable, "this host is stopping; call another one")
 
     private let table: JSONCallTable
+    private let isTracing: Bool
     private let audit: AuditLog
     private let threads: WorkerPool
     private let routers: CallerRouters
@@ -28,6 +29,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         let connect = { @Sendable in CallRouter(endpoint: template.id.endpoint, connector: connector, options: options)
         }
         self.table = table
+        isTracing = template.tracer != nil
         audit = server.shared.audit
         threads = server.clientThreads
         routers = CallerRouters(sharing: connect())
@@ -107,11 +109,13 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         let traps = traps(group)
         let bytes = try call.encode(traps)
         let router = routers.router(for: call.caller).router(of: group)
+        // A traced call joins no batch.
+        let trace = isTracing && request.trace?.isSampled == true ? request.trace : nil
         let result: [UInt8]
         if request.call.isQuery {
-            result = try await router.answer(to: AskRequest(request, bytes), timeout: request.timeout)
+            result = try await router.answer(to: AskRequest(request, bytes), timeout: request.timeout, trace: trace)
         } else {
-            result = try await router.propose(bytes, timeout: request.timeout)
+            result = try await router.propose(bytes, timeout: request.timeout, trace: trace)
         }
         call.succeed(try call.json(of: result, traps))
     }

@@ -7,6 +7,8 @@ struct ActorRequest: Sendable {
     /// Nil for a query.
     let key: String?
     let isStream: Bool
+    /// The caller's span; nil if it has sent none that is valid.
+    let trace: TraceContext?
     private(set) var timeout = Duration.seconds(10)
 
     /// Returns nil for `GET /actors`.
@@ -44,6 +46,9 @@ struct ActorRequest: Sendable {
             throw HTTPFailure(.invalidID, "the actor's id has \(id.utf8.count) bytes; it must have 1 to 255")
         }
         key = call.isQuery ? nil : try Self.key(in: head)
+        trace = head.values(of: "traceparent").first.flatMap {
+            TraceContext(traceparent: $0, tracestate: head.values(of: "tracestate").joined(separator: ","))
+        }
     }
 
     private static func timeout(in parameter: String) throws(HTTPFailure) -> Duration {
