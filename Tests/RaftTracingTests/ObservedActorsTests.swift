@@ -123,9 +123,9 @@ struct ObservedActorsTests {
                 return paths.isSuperset(of: wanted) && !onBothHosts.isEmpty
             }
 
-            let banned = client.actor(Runner.self, "banned").group.continuing(foreign).actor(Runner.self, "banned")
+            let banned = client.actor(Runner.self, "banned")
             await #expect(throws: RaftClientError.self) { try await banned.send(Pass()) }
-            let spans = backend.memory.finishedSpans.filter { $0.traceID == "\(foreign.trace)" }
+            let spans = backend.memory.finishedSpans.filter { $0.kind == .server }
             #expect(spans.contains { $0.operationName == "runner/pass" && $0.status?.code == .error })
         }
     }

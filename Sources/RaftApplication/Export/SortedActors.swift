@@ -49,7 +49,7 @@ struct SortedActors: Sendable {
 
     /// Merges the saved and the changed actors, until `body` returns false.
     private func visit<Target: ReplicatedActor>(
-        _: Target.Type, after: ActorID?, _ body: (ActorID, _ state: () throws -> any Encodable) -> Bool
+        _: Target.Type, after: ActorID?, _ body: (ActorID, _ state: @escaping () throws -> any Encodable) -> Bool
     ) {
         func visit(_ change: Change) -> Bool {
             guard let cell = change.cell else { return true }

@@ -52,16 +52,11 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         (client, waits, groupName) = (connect(), WaitConnections(connect: connect), nil)
     }
 
-    init(_ other: ClusterClient<some StateMachine>, group: String?, tracer: (any CallTracer)? = nil) {
+    init(_ other: ClusterClient<some StateMachine>, group: String) {
         client = other.client
         waits = other.waits
         groupName = group
-        self.tracer = tracer ?? other.tracer
-    }
-
-    /// The same client for calls that belong to the span of another program.
-    func continuing(_ trace: TraceContext?) -> ClusterClient {
-        trace.map { ClusterClient(self, group: groupName, tracer: CallerSpan($0)) } ?? self
+        tracer = other.tracer
     }
 
     /// Returns a client for one group, if the endpoints are hosts. It finds the group on any host, also after a move.
