@@ -133,6 +133,12 @@ struct ActorHTTPServiceTests {
         }
     }
 
+    @Test("A large body counts as a hang only after a time that fits its size")
+    func allowance() throws {
+        let allowance = try #require(CodingAllowance(byteCount: 12 << 10))
+        #expect((1...5).map { _ in allowance.position } == [3, 2, 1, 0, 0])
+    }
+
     @Test("An error of the hosts keeps its reason, and whether the message may have been applied")
     func errors() {
         let cases: [(RaftClientError.Code, RaftClientError.Reason?, HTTPFailure.Reason)] = [

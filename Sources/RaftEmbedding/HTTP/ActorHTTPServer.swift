@@ -59,11 +59,13 @@ final class ActorHTTPServer: ActorHTTPService.Server {
 
     /// Returns after ``stop()``, or when the task is cancelled.
     func run() async {
+        // Large bodies are decoded one at a time. That limits their memory, and leaves a thread for other calls.
+        let large = makeExecutor()
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.routers.run() }
             for await call in calls.stream {
                 if call.stream == nil { state.withLock { $0.openCallCount += 1 } }
-                tasks.addTask(executorPreference: call.executor) { await self.serve(call) }
+                tasks.addTask(executorPreference: call.hasLargeBody ? large : call.executor) { await self.serve(call) }
             }
             // Open calls get a second, so that a planned stop leaves no outcome unknown.
             for _ in 0..<100 where state.withLock({ $0.openCallCount > 0 }) {

@@ -7,6 +7,7 @@ final class HTTPCall: Sendable {
 
     let request: ActorRequest
     let executor: (any TaskExecutor)?
+    let hasLargeBody: Bool
     /// Nil for a single result.
     let stream: EventStream?
     /// A stream does not keep it.
@@ -27,6 +28,7 @@ final class HTTPCall: Sendable {
         self.connection = connection
         self.executor = executor
         self.answers = answers
+        hasLargeBody = body.count > MemoryShare.smallBytes
         stream = request.isStream ? EventStream() : nil
     }
 
@@ -36,11 +38,15 @@ final class HTTPCall: Sendable {
 
     /// Returns the message or query as hosts take it. Call it once.
     func encode(_ traps: ReplicaTraps?) throws -> [UInt8] {
+        if hasLargeBody, NIODeadline.now() > arrival + request.timeout.timeAmount {
+            throw HTTPFailure(
+                .overloaded, "the body has waited for other large ones until its timeout; send fewer at once")
+        }
         if let hold = traps?.refusal(of: request.subject) { throw HTTPFailure(.held, hold.message) }
         guard let json = String(validating: body.withLock({ exchange(&$0, with: []) }), as: UTF8.self) else {
             throw HTTPFailure(.invalidJSON, "the body is not UTF-8")
         }
-        return try run(traps, isApplied: false) {
+        return try run(traps, byteCount: json.utf8.count, isApplied: false) {
             try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key)
         }
     }
@@ -49,7 +55,7 @@ final class HTTPCall: Sendable {
         let isApplied = !request.call.isQuery
         do {
             // Streams at other hosts get the same answer at this moment.
-            return try run(traps, isApplied: isApplied, isEverywhere: request.isStream) {
+            return try run(traps, byteCount: result.count, isApplied: isApplied, isEverywhere: request.isStream) {
                 try request.call.decodeResult(result)
             }
         } catch {
@@ -59,13 +65,13 @@ final class HTTPCall: Sendable {
     }
 
     private func run<Value>(
-        _ traps: ReplicaTraps?, isApplied: Bool, isEverywhere: Bool = false, _ body: () throws -> Value
+        _ traps: ReplicaTraps?, byteCount: Int, isApplied: Bool, isEverywhere: Bool = false, _ body: () throws -> Value
     ) throws -> Value {
         guard let traps else { return try body() }
         return try traps.run(
             { [self] in request.subject.from(caller.uri) },
             refuse: { [self] in fail(HTTPFailure(.held, $0.message, mayHaveApplied: isApplied)) },
-            isEverywhere: isEverywhere, body)
+            isEverywhere: isEverywhere, progress: CodingAllowance(byteCount: byteCount), body)
     }
 
     // MARK: Answers
