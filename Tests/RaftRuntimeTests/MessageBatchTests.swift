@@ -49,10 +49,10 @@ private enum Inboxes: ActorService {
 @Suite("Batches on their way to a leader", .loopbackRange, .timeLimit(.minutes(20)))
 struct MessageBatchTests {
     private func job(_ sizes: [Int]) -> BatchQueue.Job {
-        BatchQueue.Job(batch: sizes.map { Array(repeating: 7, count: $0) }) { _ in }
+        BatchQueue.Job(batch: sizes.map { EncodedDelivery(entry: Array(repeating: 7, count: $0)) }) { _ in }
     }
 
-    private func sizes(_ jobs: [BatchQueue.Job]?) -> [[Int]]? { jobs?.map { $0.batch.map(\.count) } }
+    private func sizes(_ jobs: [BatchQueue.Job]?) -> [[Int]]? { jobs?.map { $0.batch.map(\.entry.count) } }
 
     @Test("A lone batch leaves at once, and those that have waited leave together, in order")
     func together() {
