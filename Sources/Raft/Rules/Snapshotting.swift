@@ -93,8 +93,8 @@ enum Snapshotting {
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {
         let applied = state.lastApplied
-        if state.snapshots.requestedThrough > applied, let shortage = state.room.ofState {
-            // These callers would hold up the snapshot that makes room.
+        if state.snapshots.requestedThrough > applied, let shortage = state.room.ofState ?? state.room.trap {
+            // These callers would hold up the snapshot that makes room, or that repairs a member.
             effects.add(.fail(state.snapshots.takeRequests(), shortage))
         }
         // After an installation, wait until the state machine has switched to the new snapshot.

@@ -30,7 +30,7 @@ struct StateSplit: Episode {
     }
 
     /// E4. The reads also wake a resting group, which is compared only then.
-    private func awaitOneState() throws {
+    func awaitOneState() throws {
         try world.wait("E4", within: .seconds(900)) {
             try world.pass(milliseconds: 5000)
             let split = try world.groups.filter { group in

@@ -22,6 +22,7 @@ final class ProgramFaults {
     var commonBug: CommonBug?
     /// Whether the logs have entries on which a new build would rightly refuse to start.
     var replaysDifferently = false
+    var drawsWronglyOn: NodeID?
     /// The version whose migration traps.
     var faultyMigration: UInt32?
     /// The transfers of a ``trap`` that some host has applied without trapping.
@@ -54,6 +55,7 @@ final class ProgramFaults {
         switch source {
         case .clock: Int(world.random.next() % 1000)
         case .build: (world.startingHost ?? world.runningHost)?.build ?? 0
+        case .host: drawsWronglyOn != nil && world.runningHost?.id == drawsWronglyOn ? 1 : 0
         }
     }
 

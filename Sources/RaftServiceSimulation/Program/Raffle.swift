@@ -69,6 +69,8 @@ struct Raffle: ReplicatedActor, Equatable {
             case clock
             /// As with a fix that does not ask for the version, each build gives another result.
             case build
+            /// As with a setting that `apply` reads, one host gives another result.
+            case host
         }
 
         static let name = "draw"

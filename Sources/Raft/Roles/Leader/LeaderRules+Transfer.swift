@@ -177,6 +177,10 @@ extension LeaderRules {
         }
         if isOutvoted(state.me, state) {
             if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.facts.isFull != true } }
+            // It applies nothing until a leader repairs it. A member that waits after a trap counts as full, but can do that.
+            if !isWaiting, transfer == nil, state.repair != nil {
+                passIfPossible(.differs, includesNever: true, state, &effects) { _ in true }
+            }
             return
         }
         if !isWaiting, let fast = fasterQuorum(state) {

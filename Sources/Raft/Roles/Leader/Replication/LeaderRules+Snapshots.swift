@@ -139,9 +139,12 @@ extension LeaderRules {
         for peer in peers {
             guard position(of: peer) != nil else { return refuse("node \(peer) is not another member") }
         }
-        pushes.append(SnapshotPush(call: call, peers: peers, index: state.applyOrdered))
+        // A repair must not wait for more entries: the next one may have trapped, and is passed over only with that member.
+        let needed = peer.flatMap { position(of: $0) }.flatMap { progress[$0].facts.neededState }
+        let index = min(needed.map { max($0, state.lastApplied) } ?? state.applyOrdered, state.applyOrdered)
+        pushes.append(SnapshotPush(call: call, peers: peers, index: index))
         // The build needs no caller of its own: those who wait for the transfer are told if it fails.
-        state.snapshots.request(PendingSnapshot { _ in }, through: state.applyOrdered)
+        state.snapshots.request(PendingSnapshot { _ in }, through: index)
     }
 
     mutating func continuePushes(_ state: borrowing NodeState, _ effects: inout Effects) {
