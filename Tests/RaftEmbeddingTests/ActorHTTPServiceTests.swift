@@ -27,13 +27,13 @@ private enum Shop: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-/// Answers each call with its name.
+/// Answers each call with its name and its key.
 private struct Echo: ActorHTTPService.Server {
     let hasEnded = false
     func recordRefusal(of caller: Principal, _ reason: String) {}
     func take(_ call: HTTPCall) {
         do { _ = try call.encode(nil) } catch { call.fail(HTTPFailure(error)) }
-        call.succeed(call.request.subject.text)
+        call.succeed("\(call.request.subject.text) <\(call.request.key ?? "")>")
     }
 }
 
@@ -78,6 +78,10 @@ struct ActorHTTPServiceTests {
             (post("shelf/../put", "{}", ["content-type: Application/JSON; charset=utf-8"]), 200, #""..""#),
             (post("shelf/a/both"), 200, "message both"),
             (post("shelf/a/both?query&timeout=60"), 200, "query shelf/both"),
+            (post("shelf/a/both?query="), 200, "query shelf/both"),
+            (post("shelf/a/both?query=false"), 400, "invalidParameter"),
+            ("GET https://a.example:7001/actors HTTP/1.1\r\n\r\n", 200, "kinds"),
+            (post("shelf/a/put", "", [json, "Idempotency-Key: \ta b \t"]), 200, "<a b>"),
             (post("shelf/a/put?query"), 400, "notAQuery"),
             (post("shelf/a/put", "", [json, "Accept: text/event-stream"]), 400, "notAQuery"),
             (post("shelf/a/put?timeout=61"), 400, "invalidParameter"),
@@ -119,6 +123,7 @@ struct ActorHTTPServiceTests {
             ("\(line)Transfer-Encoding: chunked\r\n\r\nzz\r\n", 0, "malformed"),
             ("\(line)Content-Length: 101\r\nExpect: 100-continue\r\n\r\n", 0, "tooLarge"),
             ("\(line)Transfer-Encoding: chunked\r\n\r\nfffff\r\n\(long)", 0, "tooLarge"),
+            ("\(line)Content-Length: \(UInt64.max)\r\n\r\n", 0, "tooLarge"),
             ("\(line)A: \(long)", 0, "headerTooLarge"),
             ("\(line)A: \(long)\r\n\r\n", 0, "headerTooLarge"),
             (line, 11, "tooSlow"),
@@ -137,6 +142,16 @@ struct ActorHTTPServiceTests {
     func allowance() throws {
         let allowance = try #require(CodingAllowance(byteCount: 12 << 10))
         #expect((1...5).map { _ in allowance.position } == [3, 2, 1, 0, 0])
+    }
+
+    @Test("A client of HTTP/1.0 learns whether its connection stays open, and an empty line begins no request")
+    func oldClient() throws {
+        let lab = try Lab()
+        let answer = try lab.send("GET /actors HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
+        #expect(answer.hasPrefix("HTTP/1.0 200") && answer.contains("Connection: keep-alive"))
+        #expect(try lab.send("\r\n", wait: 12).isEmpty)
+        #expect(try lab.send("GET /actors HTTP/1.0\r\n\r\n", wait: 1).contains("Connection: close"))
+        #expect(!lab.channel.isActive)
     }
 
     @Test("An error of the hosts keeps its reason, and whether the message may have been applied")

@@ -31,7 +31,8 @@ struct ActorRequest: Sendable {
         isStream = head.mediaTypes(in: "accept").contains(EventStream.mediaType)
         var onlyReads = isStream
         for parameter in target.parameters {
-            if parameter == "query" {
+            // Most libraries cannot write a parameter without an equals sign.
+            if ["query", "query=", "query=true"].contains(parameter) {
                 onlyReads = true
             } else {
                 timeout = try Self.timeout(in: parameter)

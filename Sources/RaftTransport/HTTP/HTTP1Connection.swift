@@ -34,6 +34,8 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
     private var fullSince: NIODeadline?
     private var exchange = HTTPExchange()
     private var isHeadRequest = false
+    /// The version of the response. HTTP/1.0 has no chunks, and keeps a connection open only if both sides say so.
+    private var version = HTTPVersion.http1_1
     /// For how many checks a header has been incomplete.
     private var incompleteSeconds = 0
     private var timer: RepeatedTask?
@@ -97,7 +99,7 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
         if service.hasEnded, isLasting { return close() }
         let time = eventLoop.now - phaseSince
         switch phase {
-        case .idle where queue.isEmpty && input.byteCount > 0:
+        case .idle where queue.isEmpty && input.hasText:
             incompleteSeconds += 1
             if incompleteSeconds > Self.headSeconds { input.fail(.invalidEOFState) }
         case .idle, .closing: if time > limits.idleTimeout.timeAmount { close() }
@@ -197,10 +199,11 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
     private func receive(_ head: HTTPRequestHead, _ context: ChannelHandlerContext) {
         if case .closing = phase { return }
         isHeadRequest = head.method == .HEAD
+        version = head.version == .http1_0 ? .http1_0 : .http1_1
         guard HTTPHead(head).byteCount <= HTTPHead.maximumBytes else { return refuse(.largeHead, then: .draining) }
         guard head.declaredBodyBytes ?? 0 <= service.maximumBodyBytes else { return refuseBody() }
         enter(.receiving(head, ByteBuffer()))
-        if head.headers[canonicalForm: "expect"].contains(where: { $0.lowercased() == "100-continue" }) {
+        if version == .http1_1, head.expectsContinue {
             write(.head(HTTPResponseHead(version: head.version, status: .continue)))
             context.flush()
         }
@@ -277,7 +280,8 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
         case .page(let page): send(page, isKeptAlive: isKeptAlive)
         case .line(let line):
             if !hasBegun {
-                // Without a length, the parts are sent as chunks.
+                // Without a length, the parts are sent as chunks. In HTTP/1.0 they end with the connection.
+                let isKeptAlive = isKeptAlive && version == .http1_1
                 begin(.ok, HTTPHeaders([("Content-Type", service.streamType)]), isKeptAlive)
                 phase = .answering(hasBegun: true, isKeptAlive: isKeptAlive)
             }
@@ -295,8 +299,12 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
 
     private func begin(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, _ isKeptAlive: Bool) {
         var headers = headers
-        if !isKeptAlive { headers.add(name: "Connection", value: "close") }
-        write(.head(HTTPResponseHead(version: .http1_1, status: status, headers: headers)))
+        if !isKeptAlive {
+            headers.add(name: "Connection", value: "close")
+        } else if version == .http1_0 {
+            headers.add(name: "Connection", value: "keep-alive")
+        }
+        write(.head(HTTPResponseHead(version: version, status: status, headers: headers)))
     }
 
     private func finish(_ body: [UInt8], _ isKeptAlive: Bool) {
@@ -367,5 +375,12 @@ private enum Output {
 }
 
 extension HTTPRequestHead {
-    fileprivate var declaredBodyBytes: Int? { headers.first(name: "content-length").flatMap { Int($0) } }
+    /// The parser has checked that it is a number, but allows more than an `Int` holds.
+    fileprivate var declaredBodyBytes: Int? {
+        headers.first(name: "content-length").map { Int(HTTPHead.trimmed($0)) ?? .max }
+    }
+
+    fileprivate var expectsContinue: Bool {
+        headers[canonicalForm: "expect"].contains { $0.lowercased() == "100-continue" }
+    }
 }

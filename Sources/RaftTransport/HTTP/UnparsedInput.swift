@@ -6,6 +6,8 @@ final class UnparsedInput: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private(set) var byteCount = 0
+    /// Empty lines before a request are no part of it (RFC 9112 §2.2).
+    private(set) var hasText = false
     /// Nil once the input has failed.
     private var context: ChannelHandlerContext?
 
@@ -14,11 +16,16 @@ final class UnparsedInput: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard self.context != nil else { return }
-        byteCount += unwrapInboundIn(data).readableBytes
+        let bytes = unwrapInboundIn(data).readableBytesView
+        byteCount += bytes.count
+        if bytes.contains(where: { $0 != UInt8(ascii: "\r") && $0 != UInt8(ascii: "\n") }) { hasText = true }
         context.fireChannelRead(data)
     }
 
-    func noteParsed() { byteCount = 0 }
+    func noteParsed() {
+        byteCount = 0
+        hasText = false
+    }
 
     /// Drops all further input. NIO allows a response without a request only after an error of the parser.
     func fail(_ error: HTTPParserError) { context.take()?.fireErrorCaught(error) }
