@@ -1,8 +1,10 @@
 import NIOCore
 import NIOEmbedded
+import TestSupport
 import Testing
 
 @testable import RaftEmbedding
+@testable import RaftHosting
 
 private struct Shelf: ReplicatedActor {
     static let kind = "shelf"
@@ -41,7 +43,7 @@ private struct Lab {
     let channel = EmbeddedChannel()
     let connection: AcceptedConnection
 
-    init() throws {
+    init(monitor: CallMonitor? = nil) throws {
         var limits = TransportLimits()
         limits.maximumCallsInFlightPerCaller = 1
         limits.maximumMessageBytes = 100
@@ -49,7 +51,8 @@ private struct Lab {
         channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
         let table = JSONCallTable(Shop.self, groups: [])
         try connection.serve(
-            ActorHTTPService(server: Echo(), table: table, connection: connection, executor: nil), on: channel)
+            ActorHTTPService(server: Echo(), table: table, connection: connection, executor: nil, monitor: monitor),
+            on: channel)
     }
 
     func send(_ text: String, wait seconds: Int64 = 0) throws -> String {
@@ -154,12 +157,34 @@ struct ActorHTTPServiceTests {
         #expect(!lab.channel.isActive)
     }
 
+    @Test("A call that fails before it reaches a replica counts under its kind and name")
+    func metrics() throws {
+        let metrics = PrometheusMetrics()
+        let list = ActorCallList(of: Shop.self)
+        let lab = try Lab(
+            monitor: CallMonitor(list, backend: metrics, settings: Configuration(id: 1), clock: ManualLoop()))
+        _ = try lab.send(post("shelf/a/put") + post("shelf/a/both?query", "{"))
+        let slot = lab.connection.beginCall()
+        _ = try lab.send(post("shelf/a/put"))
+        withExtendedLifetime(slot) {}
+        let lines = metrics.text.split(separator: "\n").filter { !$0.hasSuffix(" 0") }
+        let expected: [Substring] = [
+            #"raft_actor_calls_total{kind="shelf",name="both",status="invalidArgument",type="query"} 1"#,
+            #"raft_actor_calls_total{kind="shelf",name="put",status="resourceExhausted",type="message"} 1"#,
+        ]
+        #expect(lines.filter { $0.hasPrefix("raft_actor_calls_total") } == expected)
+        #expect(HTTPFailure(RaftClientError(.refused, "")).isFromReplica)
+        #expect(!HTTPFailure(RaftClientError(.unavailable, "")).isFromReplica)
+        _ = try lab.channel.finish()
+    }
+
     @Test("An error of the hosts keeps its reason, and whether the message may have been applied")
     func errors() {
         let cases: [(RaftClientError.Code, RaftClientError.Reason?, HTTPFailure.Reason)] = [
             (.refused, .noMemory, .noMemory), (.outcomeUnknown, .noMemory, .outcomeUnknown),
             (.outcomeUnknown, .held, .held), (.refused, .node(.tooLarge), .tooLarge), (.refused, nil, .refused),
             (.notAuthorized, .revoked, .unavailable), (.cancelled, nil, .unavailable),
+            (.outcomeUnknown, .node(.replyDropped), .lostResult),
         ]
         for (code, reason, expected) in cases {
             let failure = HTTPFailure(RaftClientError(code, "", reason: reason))

@@ -12,6 +12,7 @@ final class GroupServer<Node: ServingNode>: Sendable {
     let replicas: LocalReplicas<Node>
     /// Runs the program's code for the calls of clients.
     let clientThreads: WorkerPool
+    let callMonitor: CallMonitor?
     private let clients: GroupClientService<Node>
     /// Nil unless the host runs actors.
     private let memory: MemoryMonitor<Node>?
@@ -119,11 +120,12 @@ final class GroupServer<Node: ServingNode>: Sendable {
         var hooks = HostHooks<Machine>(owner: replicas)
         hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
         self.hooks = hooks
+        callMonitor = CallMonitor(rules.actorCalls, shared)
         clients = GroupClientService(
             host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire),
             waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop,
             exporter: ActorExporter(thread: shared.lazyThread(named: "raft-exports")),
-            monitor: CallMonitor(rules.actorCalls, shared))
+            monitor: callMonitor)
     }
 
     private func tryProgram() async throws(RaftError) {

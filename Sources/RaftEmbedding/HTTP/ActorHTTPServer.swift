@@ -7,6 +7,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         var hasEnded = false
         /// Streams do not count.
         var openCallCount = 0
+        var streams: [ObjectIdentifier: HTTPCall] = [:]
     }
 
     private static let stopping = HTTPFailure(.unavailable, "this host is stopping; call another one")
@@ -40,8 +41,8 @@ final class ActorHTTPServer: ActorHTTPService.Server {
                 ReplicaTraps($0, withoutReplicaOf: "\(template.cluster)/\(group)", on: files)
             }
         }
-        server.shared.serveHTTP(to: HTTPCall.method.roles) { [self] in
-            ActorHTTPService(server: self, table: table, connection: $0, executor: makeExecutor())
+        server.shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor] in
+            ActorHTTPService(server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor)
         }
     }
 
@@ -52,8 +53,13 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     func recordRefusal(of caller: Principal, _ reason: String) { audit.recordRefusal(of: caller, reason) }
 
     func take(_ call: HTTPCall) {
-        if case .terminated = calls.continuation.yield(call) { call.fail(Self.stopping) }
+        if call.stream != nil { state.withLock { $0.streams[ObjectIdentifier(call)] = call } }
+        guard case .terminated = calls.continuation.yield(call) else { return }
+        call.fail(Self.stopping)
+        forget(call)
     }
+
+    private func forget(_ call: HTTPCall) { state.withLock { $0.streams[ObjectIdentifier(call)] = nil } }
 
     // MARK: Lifetime
 
@@ -77,10 +83,12 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         await waits.close()
     }
 
-    /// Refuses further calls.
+    /// Refuses further calls, and ends the streams.
     func stop() {
-        state.withLock { $0.hasEnded = true }
         calls.continuation.finish()
+        // This comes first, because a connection that sees `hasEnded` closes its stream without an error event.
+        for call in state.withLock({ $0.streams }).values { call.fail(Self.stopping) }
+        state.withLock { $0.hasEnded = true }
     }
 
     // MARK: Calls
@@ -90,6 +98,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
             do { try await answer(call) } catch { fail(call, error) }
             return state.withLock { $0.openCallCount -= 1 }
         }
+        defer { forget(call) }
         guard let connections = waits.take() else { return call.fail(Self.stopping) }
         await withDiscardingTaskGroup { tasks in
             tasks.addTask {

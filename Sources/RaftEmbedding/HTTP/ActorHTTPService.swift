@@ -14,6 +14,7 @@ struct ActorHTTPService: HTTPService {
     let connection: AcceptedConnection
     /// Each connection has its own, so that a program's code that hangs there stops no other.
     let executor: (any TaskExecutor)?
+    var monitor: CallMonitor?
 
     var streamType: String { EventStream.mediaType }
     /// Below the limit of other messages, because JSON takes many times its size while it is decoded.
@@ -29,8 +30,13 @@ struct ActorHTTPService: HTTPService {
                 answers.post(.result(Array(table.listing.utf8), isQuery: true))
                 return HTTPExchange()
             }
+            let slot: CallSlot
+            do throws(HTTPFailure) { slot = try admit(request) } catch {
+                monitor?.count(error, of: request)
+                throw error
+            }
             let call = HTTPCall(
-                request, body: body, slot: try admit(request), on: connection, executor: executor, answers: answers)
+                request, body: body, slot: slot, on: connection, executor: executor, monitor: monitor, answers: answers)
             server.take(call)
             return HTTPExchange(observer: call.stream)
         } catch {

@@ -15,18 +15,20 @@ final class HTTPCall: Sendable {
     /// Nil once the call is answered. A second answer would be taken for that of the connection's next request.
     private let slot: Locked<CallSlot?>
     private let connection: AcceptedConnection
+    private let monitor: CallMonitor?
     private let answers: AnswerQueue<ActorAnswer>
     private let arrival = NIODeadline.now()
 
     init(
         _ request: ActorRequest, body: [UInt8], slot: CallSlot, on connection: AcceptedConnection,
-        executor: (any TaskExecutor)?, answers: AnswerQueue<ActorAnswer>
+        executor: (any TaskExecutor)?, monitor: CallMonitor?, answers: AnswerQueue<ActorAnswer>
     ) {
         self.request = request
         self.body = Locked(body)
         self.slot = Locked(slot)
         self.connection = connection
         self.executor = executor
+        self.monitor = monitor
         self.answers = answers
         hasLargeBody = body.count > MemoryShare.smallBytes
         stream = request.isStream ? EventStream() : nil
@@ -93,6 +95,7 @@ final class HTTPCall: Sendable {
 
     func fail(_ failure: HTTPFailure) {
         guard end(failure.reason.code) else { return }
+        monitor?.count(failure, of: request)
         var failure = failure
         // A hold refuses a message before its key is looked up.
         if failure.reason == .held, request.key != nil { failure.mayHaveApplied = true }

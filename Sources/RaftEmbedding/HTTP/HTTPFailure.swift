@@ -40,14 +40,17 @@ struct HTTPFailure: Error {
     let reason: Reason
     let message: String
     var mayHaveApplied: Bool
+    /// Whether it is the final answer of a replica, which has counted it.
+    let isFromReplica: Bool
     /// The way to the part of the JSON that is at fault.
     private var field: [JSONFault.Step]?
     private var allowedMethods: String?
 
-    init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false) {
+    init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false, isFromReplica: Bool = false) {
         self.reason = reason
         self.message = message
         self.mayHaveApplied = mayHaveApplied
+        self.isFromReplica = isFromReplica
     }
 
     init(allowing methods: String) {
@@ -71,7 +74,10 @@ struct HTTPFailure: Error {
         switch error {
         case let failure as HTTPFailure: self = failure
         case let error as RaftClientError:
-            self.init(Self.reason(of: error), error.message, mayHaveApplied: error.outcome == .unknown)
+            let reason = Self.reason(of: error)
+            self.init(
+                reason, error.message, mayHaveApplied: error.outcome == .unknown,
+                isFromReplica: reason != .unavailable && reason != .outcomeUnknown)
         case let error as RaftError:
             self.init(error.jsonFault == nil ? .refused : .invalidJSON, error.message)
             field = error.jsonFault?.path
@@ -81,6 +87,8 @@ struct HTTPFailure: Error {
 
     private static func reason(of error: RaftClientError) -> Reason {
         if error.reason == .held { return .held }
+        // Clients repeat a call after `outcomeUnknown`, but a reply that is too large stays so.
+        if error.reason == .node(.replyDropped) { return .lostResult }
         if error.code == .outcomeUnknown { return .outcomeUnknown }
         switch error.reason {
         // Without this reason, `notAuthorized` is about the certificate of a host.

@@ -24,7 +24,7 @@ final class JSONCall: Sendable {
         }
         decodeResult = { bytes in
             let output = ActorGroup<Service>.Output(decoding: bytes[...])
-            if let refusal = output.refusal { throw HTTPFailure(.keyReused, refusal) }
+            if let refusal = output.refusal { throw HTTPFailure(.keyReused, refusal, isFromReplica: true) }
             return try Message.json(of: output.reply(to: Message.self), style: .readable)
         }
     }

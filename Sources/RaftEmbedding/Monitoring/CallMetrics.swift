@@ -18,6 +18,10 @@ final class CallMetrics: Sendable {
 
     func record(_ code: RPCStatus.Code, nanoseconds: Int64) {
         times.recordNanoseconds(nanoseconds)
+        count(code)
+    }
+
+    func count(_ code: RPCStatus.Code) {
         guard code != .ok else { return successes.increment() }
         failures.withLock { failures in
             if failures[code] == nil { failures[code] = Self.counter(of: code, labels, factory) }
