@@ -103,6 +103,13 @@ struct SettingTableTests {
         try few.limits.validate()
     }
 
+    @Test("The address of a load balancer can be allowed more failed handshakes")
+    func failedHandshakes() throws {
+        let balanced = try configuration(Self.complete + ["--max-failed-handshakes", "65536"])
+        #expect(balanced.limits.maximumFailedHandshakesPerAddress == 65_536)
+        try balanced.limits.validate()
+    }
+
     @Test("Memory is given in bytes or with a unit, and clients' other limits have flags")
     func clientLimits() throws {
         for (text, bytes) in ["16777216": 16 << 20, "64MiB": 64 << 20, "2Gi": 2 << 30] {

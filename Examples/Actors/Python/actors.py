@@ -6,10 +6,17 @@
 """
 import http.client
 import json
+import random
 import ssl
 import time
 import urllib.parse
 import uuid
+
+CERTIFICATE_ERRORS = {
+    "CERTIFICATE_VERIFY_FAILED", "SSLV3_ALERT_BAD_CERTIFICATE", "SSLV3_ALERT_CERTIFICATE_EXPIRED",
+    "SSLV3_ALERT_CERTIFICATE_REVOKED", "SSLV3_ALERT_CERTIFICATE_UNKNOWN", "SSLV3_ALERT_HANDSHAKE_FAILURE",
+    "SSLV3_ALERT_UNSUPPORTED_CERTIFICATE", "TLSV1_ALERT_UNKNOWN_CA", "TLSV13_ALERT_CERTIFICATE_REQUIRED",
+}
 
 
 class ActorError(Exception):
@@ -33,6 +40,7 @@ class Actors:
         key = key or str(uuid.uuid4())
         deadline = time.monotonic() + self._patience
         may_have_applied = False
+        pause = 0.2
         while True:
             try:
                 return self.attempt(kind, id, name, fields, key)
@@ -43,11 +51,13 @@ class Actors:
                     raise
             except (OSError, http.client.HTTPException) as error:
                 may_have_applied = True
-                if isinstance(error, ssl.SSLCertVerificationError) or time.monotonic() > deadline:
+                # Failed handshakes count against an address, which all callers behind a load balancer share.
+                if getattr(error, "reason", None) in CERTIFICATE_ERRORS or time.monotonic() > deadline:
                     self.close()
                     raise
             self.close()  # A load balancer then chooses another host.
-            time.sleep(0.2)
+            time.sleep(random.uniform(pause / 2, pause))
+            pause = min(2 * pause, 4)
 
     def attempt(self, kind: str, id: str, name: str, fields=None, key: str | None = None):
         """Sends one request."""

@@ -364,6 +364,10 @@ package enum SettingTable {
                 "--max-connections-per-address", .both,
                 .integer(\.process.limits.maximumConnectionsPerAddress, 1...65_536),
                 "The maximum number of client connections from one address."),
+            Setting(
+                "--max-failed-handshakes", .both,
+                .integer(\.process.limits.maximumFailedHandshakesPerAddress, 1...65_536),
+                "Refuse an address while this many of its TLS handshakes fail per second."),
             // Members use the same limit, and forward the calls of many clients on one connection.
             Setting(
                 "--max-calls-per-connection", .both, .integer(\.process.limits.maximumCallsInFlight, 128...65_536),
