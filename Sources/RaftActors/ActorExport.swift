@@ -8,8 +8,9 @@ struct ActorExport<Program: ActorProgram>: AsyncParsableCommand {
                 Each line is {"id":…,"state":…}, whatever --output says. The groups are read one after the other, so this is \
                 no backup. Needs the context's admin certificate, and is audited.
 
-                An actor whose state cannot be shown has "problem" in place of "state", and the exit code is then 1. The \
-                output is complete only if the exit code is 0.
+                An actor whose state cannot be shown has "problem" in place of "state", and the exit code is then 1. If a \
+                host fails or refuses, actors are missing, and the exit code is 4 or 6. The output is complete only if the \
+                exit code is 0.
 
                 \(Failure.exitCodeHelp)
                 """)

@@ -52,7 +52,11 @@ package final class ActorInspector<Service: ActorService>: Sendable {
         var request = ExportRequest(kind: kind, export: .random(in: .min ... .max))
         for group in groups {
             repeat {
-                let page: ExportPage = try await ask(.export(request), of: group, nil)
+                let page: ExportPage
+                do throws(RaftClientError) { page = try await ask(.export(request), of: group, nil) } catch {
+                    // It is not repeated after a trap, because each further state that traps would end another host.
+                    throw error.endingExport
+                }
                 guard try take(page) else { return }
                 request.after = page.next
             } while request.after != nil
@@ -126,6 +130,13 @@ extension CallRouter {
 }
 
 extension RaftClientError {
+    /// Never `refused`, whose exit code is that of an export with a line for each actor and some problems.
+    var endingExport: RaftClientError {
+        let advice = reason == .held ? " (run it again to get all states that are not held)" : ""
+        return RaftClientError(
+            code == .refused ? .unavailable : code, "the export is incomplete\(advice): \(message)", reason: reason)
+    }
+
     /// The same error, with what it is about in front.
     package func about(_ subject: String) -> RaftClientError {
         RaftClientError(code, "\(subject): \(message)", reason: reason)
