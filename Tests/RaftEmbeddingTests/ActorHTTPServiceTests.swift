@@ -178,6 +178,11 @@ struct ActorHTTPServiceTests {
         _ = try lab.channel.finish()
     }
 
+    @Test("A held call has a status that clients do not repeat, because it could end the next host")
+    func held() {
+        #expect(HTTPFailure(RaftClientError(.refused, "", reason: .held)).reason.status == 423)
+    }
+
     @Test("An error of the hosts keeps its reason, and whether the message may have been applied")
     func errors() {
         let cases: [(RaftClientError.Code, RaftClientError.Reason?, HTTPFailure.Reason)] = [

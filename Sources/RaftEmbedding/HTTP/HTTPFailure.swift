@@ -17,10 +17,12 @@ struct HTTPFailure: Error {
             case .tooLarge: 413
             case .unsupportedMediaType: 415
             case .keyReused, .refused: 422
+            // Many clients repeat a 503 by themselves, and the next host may not know of the hold yet.
+            case .held: 423
             case .overloaded: 429
             case .headerTooLarge: 431
             case .lostResult: 500
-            case .unavailable, .held, .noMemory, .needsUpgrade: 503
+            case .unavailable, .noMemory, .needsUpgrade: 503
             case .outcomeUnknown: 504
             }
         }
