@@ -1,4 +1,5 @@
 internal import NIOCore
+internal import RaftPlatform
 
 /// An admitted request: translates its body and its results under the rules for traps, and answers it.
 final class HTTPCall: Sendable {
@@ -72,7 +73,11 @@ final class HTTPCall: Sendable {
         guard let traps else { return try body() }
         return try traps.run(
             { [self] in request.subject.from(caller.uri) },
-            refuse: { [self] in fail(HTTPFailure(.held, $0.message, mayHaveApplied: isApplied)) },
+            refuse: { [self] hold in
+                // A repetition may reach any host, and those without a replica hear of the hold only by `HoldExchange`.
+                _ = usleep(UInt32(HoldExchange.interval * 4 / .microseconds(1)))
+                fail(HTTPFailure(.held, hold.message, mayHaveApplied: isApplied))
+            },
             isEverywhere: isEverywhere, progress: CodingAllowance(byteCount: byteCount), body)
     }
 
