@@ -231,7 +231,7 @@ struct RaftRuntimeTests {
             try await RaftNodeService(
                 id: NodeID(UInt64(id)), directory: lab.data(NodeID(UInt64(id))), machine: Counter(),
                 listen: addresses[id - 1], tls: lab.files(NodeID(UInt64(id))), members: id == 4 ? .join : members,
-                configure: RuntimeLab.quick, logger: lab.logger)
+                configure: { $0.electionTimeout = .seconds(4)...(.seconds(8)) }, logger: lab.logger)
         }
         for run in 0..<2 {
             var nodes: [RaftNodeService<Counter>] = []

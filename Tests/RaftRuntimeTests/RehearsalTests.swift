@@ -72,9 +72,11 @@ struct RehearsalTests {
 
     @Test("A build that has trapped here before does not replay the entries of another")
     func rollback() async throws {
-        // To the ledger, all releases of this test are one build.
-        try await pay(PlainFix.self, version: 1, traps: true)
-        #expect(try await pay(Original.self, version: 2) == 17)
+        // To the ledger, the releases of this test differ only in their versions.
+        try await pay(Original.self, version: 1)
+        try await pay(Original.self, version: 2, traps: true)
+        let total = try await pay(PlainFix.self, version: 1, accepts: true)
+        #expect(try await pay(Original.self, version: 2) == total + 8)
     }
 
     @Test("A faulty migration is refused while the earlier release still starts, and a rehearsal changes no state")
