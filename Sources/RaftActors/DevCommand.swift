@@ -26,7 +26,6 @@ struct DevCommand<Program: ActorProgram>: AsyncParsableCommand {
 
     func run() async throws {
         try Program.validate()
-        if let warning = Program.ignoredVersion { Console.error(warning, prefix: "WARNING: ") }
         let layout = try DevLayout.open(data, count: nodes, basePort: basePort)
         try layout.reserve(forKinds: Program.actors.map { $0.kind })
         try await DevSupervisor(DevHosts(layout: layout, groupCount: Program.groupCount), restarts: !noRestart).run()

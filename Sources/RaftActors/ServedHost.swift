@@ -27,6 +27,12 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         for warning in SettingValues.misspelled(Console.variableNames, for: kind, program: programName) {
             logger.warning("\(warning)")
         }
+        // A version of another type cannot be told from none, because Swift silently uses the default for both.
+        if Program.version == 0, devFile == nil {
+            logger.warning(
+                "this release of \(Program.self) has version 0. `static let version = 2` is an Int, and is ignored; write `static let version: UInt32 = 2`"
+            )
+        }
         let recorder = try devFile.map { try DevRecorder(host: node.id, path: $0, logger: logger) }
         let observer: @Sendable (String) -> (any ActorObserver)? = { recorder?.observer(of: $0) }
         let (untilStop, stop) = AsyncStream.makeStream(of: Void.self)

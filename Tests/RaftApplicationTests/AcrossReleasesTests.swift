@@ -40,13 +40,6 @@ private enum WithCards: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-/// An `Int` would make the compiler warn.
-private enum Misnumbered: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [Card.self]
-    static let version: UInt64 = 2
-    static func allows(_ call: ActorCall) -> Bool { true }
-}
-
 @Suite("Different releases of actors compare their states")
 struct AcrossReleasesTests {
     private func state<Service: ActorService, Target: Quota>(
@@ -85,11 +78,5 @@ struct AcrossReleasesTests {
         #expect(!areCompared(old, old, accepts: true))
         let held = try state(Quotas<Tagged>.self, Tagged.self, at: .standbys)
         #expect(!areCompared(held, held))
-    }
-
-    @Test("A version of another type is reported")
-    func ignoredVersion() {
-        #expect(Misnumbered.ignoredVersion?.contains("Misnumbered.version has the type UInt64") == true)
-        #expect(WithCards.ignoredVersion == nil && Quotas<Tagged>.ignoredVersion == nil)
     }
 }

@@ -8,7 +8,7 @@ package import Raft
 ///     static func allows(_ call: ActorCall) -> Bool { call.isQuery || call.callerName == "checkout" }
 /// }
 /// ```
-public protocol ActorService: SendableMetatype, ServiceVersionDeclaration {
+public protocol ActorService: SendableMetatype {
     /// All kinds of actors.
     static var actors: [any ReplicatedActor.Type] { get }
     /// The number of Raft groups over which the actors are hashed, from 1 to 256; 32 by default. It can never change.

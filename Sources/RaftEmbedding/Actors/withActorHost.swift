@@ -41,7 +41,6 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
     let layout = try GroupLayout(of: service, bootstraps: settings.origin == .bootstrap)
-    if let warning = service.ignoredVersion { logger.error("\(warning)") }
     var configuration = configuration
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
