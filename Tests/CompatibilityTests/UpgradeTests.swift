@@ -14,7 +14,7 @@ struct UpgradeTests {
     private let folder = Self.folder
 
     @Test(
-        "Keys, messages between actors and backups work at every step, and a key then raises the version",
+        "Keys, messages between actors and backups work at every step, and the version then rises",
         .enabled(if: FileManager.default.fileExists(atPath: "\(Self.folder)/ActorRelay"), "that release has no keys"))
     func actors() async throws {
         let old = "\(folder)/ActorRelay"

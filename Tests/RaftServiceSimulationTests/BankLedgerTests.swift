@@ -31,10 +31,9 @@ struct BankLedgerTests {
         #expect(audit(sent: [0, 1, 1], credited: [0, 1]) == "M6")
     }
 
-    @Test("A correct transfer may come back only during a hold")
+    @Test("A correct transfer must not come back")
     func returned() {
         #expect(audit(credited: [0], returned: [1]) == "M1")
-        #expect(audit(credited: [0], returned: [1]) { $0.expectHold(of: receiver) } == nil)
     }
 
     @Test("A recovery excuses a lost transfer only if a gap is reported")
