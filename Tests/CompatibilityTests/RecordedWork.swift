@@ -55,6 +55,7 @@ enum RecordedWork {
             let hosts = try await ServedCluster.ofActors("ReleasedActorRelay")
             let ledger: Ledger = try await archive.unpack(into: hosts.directory)
             if data == "restored" { try await hosts.restoreEveryHost() }
+            hosts.environment["RAFT_HOLD_CLUSTER_VERSION"] = "1"
             for id in 1...3 { try await hosts.start(id, data: "\(data)-\(id)", "--members", hosts.members) }
             try await hosts.untilEveryGroupLeads()
 
@@ -65,8 +66,10 @@ enum RecordedWork {
             try await expectEveryMessageOnce(at: hosts)
 
             let group = try await group(of: "shop", kind: "till", at: hosts)
-            try await eventually("repairs are allowed") { try await hosts.run("cluster", "version", "4").code == 0 }
-            try await hosts.require("timer", "resume", "--all", "--group", group)
+            // At version 4 an operator resumes the timer. From version 5 on, the leader does.
+            let version = data == "restored" ? "4" : "5"
+            try await eventually("the version rises") { try await hosts.run("cluster", "version", version).code == 0 }
+            if version == "4" { try await hosts.require("timer", "resume", "--all", "--group", group) }
             try await eventually("the held timer fires") { try await total(at: hosts) == payments + 100 }
             for id in 1...3 { try await hosts.stop(id, SIGKILL) }
         }
