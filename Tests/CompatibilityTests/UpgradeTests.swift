@@ -81,8 +81,10 @@ struct UpgradeTests {
         let worker = try queue.example(["work"])
         defer { worker.signal(SIGKILL) }
         var texts: [String] = []
-        for program in ["ReleasedJobQueue", old, "ReleasedJobQueue"] {
+        for (round, program) in ["ReleasedJobQueue", old, "ReleasedJobQueue"].enumerated() {
             queue.program = program
+            // The way back needs the held version. In the last round it rises under load.
+            queue.environment = round < 2 ? ["RAFT_HOLD_CLUSTER_VERSION": "1"] : [:]
             for id in 1...3 {
                 let new = (1...40).map { "job-\(texts.count + $0)" }
                 texts += new
