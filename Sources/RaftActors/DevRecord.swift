@@ -7,7 +7,7 @@ struct DevRecord: Sendable {
     }
 
     let host: String
-    /// Names the call alike on all hosts: its group, its entry and its place in that.
+    /// Identifies the call on all hosts: its group, its entry and its position within the entry.
     let call: String
     let actor: String
     let cause: String

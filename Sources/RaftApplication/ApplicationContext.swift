@@ -43,7 +43,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     var messageStore = MessageStore()
     var sender: ActorAddress?
     var keys = MessageKeys()
-    /// Set when an actor refuses a message. Whoever wants to know clears it first.
+    /// Set when an actor refuses a message. A caller that reads it must clear it before it applies the message.
     var isMessageRefused = false
     private var requestCount: UInt32 = 0
 

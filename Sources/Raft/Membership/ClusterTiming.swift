@@ -33,7 +33,7 @@ extension ClusterTiming {
     /// the two longest of these paths together. An election needs three round trips and three writes. A heartbeat that is
     /// lost is sent again by TCP after about one round trip and 200 ms.
     ///
-    /// - Parameter leaseWindow: Voters keep a lease for so long. They would refuse a candidate that starts earlier.
+    /// - Parameter leaseWindow: Voters keep a lease for this long. They would refuse a candidate that starts earlier.
     static func needed(
         for roundTrips: [Duration], pause: Duration = .zero, leaseWindow: Duration?,
         within bounds: ClosedRange<Duration>

@@ -50,7 +50,7 @@ public struct NodeStatus: Sendable {
     public var isRemoved: Bool
     /// On a leader: the progress of each other member. At most one heartbeat interval old.
     public var peers: [PeerStatus] = []
-    /// Whom this node reaches. Nil unless it leads or follows, and where ``LinkWatch`` is off.
+    /// The members that this node reaches. Nil if it neither leads nor follows, or if ``LinkWatch`` is off.
     package var links: MemberLinks?
     /// On a follower: ``HeartbeatRequest/missingLinks`` of its leader.
     var missingLinks: [BrokenLink]?

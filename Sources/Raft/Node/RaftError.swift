@@ -59,7 +59,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let transferInProgress = Code("transferInProgress")
         /// That node is too far behind to become leader soon. Nothing happened.
         public static let targetLags = Code("targetLags")
-        /// That node cannot be reached, or has not answered lately. Nothing happened.
+        /// That node cannot be reached, or has not answered recently. Nothing happened.
         public static let targetSilent = Code("targetSilent")
         /// No other voter can take over leadership at the moment. Nothing happened.
         public static let noSuccessor = Code("noSuccessor")
@@ -197,7 +197,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         RaftError(.outOfSpace, message, cause: QuorumFull())
     }
 
-    /// Whether a repetition is of no use until somebody frees space.
+    /// Whether full disks leave no quorum, so that a retry fails until space is freed.
     package var isQuorumFull: Bool { contents.cause is QuorumFull }
 
     package var corruption: Corruption? { contents.corruption }

@@ -1,7 +1,7 @@
 // Calls of the node that can wait for long, with a limit. A call that is given up may still take effect.
 
 extension RaftNode {
-    /// As ``triggerSnapshot()``, for at most so long. The node goes on with the snapshot when the caller gives up.
+    /// As ``triggerSnapshot()``, with a timeout. The node goes on with the snapshot when the caller gives up.
     ///
     /// - Throws: ``RaftError/Code/deadlineExceeded``; ``RaftError/Code/cancelled``; and as ``triggerSnapshot()``.
     @discardableResult
@@ -9,7 +9,7 @@ extension RaftNode {
         try await waiting(timeout, { PendingSnapshot($0) }, { .triggerSnapshot($0) })
     }
 
-    /// As ``pushSnapshot(to:)``, for at most so long.
+    /// As ``pushSnapshot(to:)``, with a timeout.
     ///
     /// - Throws: ``RaftError/Code/deadlineExceeded``; and as ``pushSnapshot(to:)``.
     @discardableResult
@@ -17,7 +17,7 @@ extension RaftNode {
         try await waiting(timeout, { PendingSnapshot($0) }, { .pushSnapshot(to: peer, $0) })
     }
 
-    /// As ``initialize(_:)``, for at most so long.
+    /// As ``initialize(_:)``, with a timeout.
     ///
     /// - Throws: ``RaftError/Code/deadlineExceeded`` with an unknown outcome; ``RaftError/Code/cancelled``; and as
     ///   ``initialize(_:)``.

@@ -34,7 +34,7 @@ extension RaftNode {
 }
 
 extension RaftNode {
-    /// Returns once everything that is committed so far is on disk in so many zones (``ClusterConfiguration/Member/zone``).
+    /// Returns once everything that is committed so far is on disk in the given number of zones (``ClusterConfiguration/Member/zone``).
     /// Call it on the leader after a write that must survive the loss of a whole zone, if the cluster does not ask for that
     /// anyway (``ClusterConfiguration/Policy/durableZones``).
     ///

@@ -11,7 +11,7 @@ package enum StopRules {
         package var awaitsVote = false
         package var zone: String?
 
-        // What it says itself. The leader's view of a member that has just stopped is out of date.
+        // Whether the member itself has answered. The leader's view of a member that has just stopped is out of date.
         package var answers = true
         package var isFull = false
         /// Why it does not serve.
@@ -20,7 +20,7 @@ package enum StopRules {
         /// The members that it is not known to reach. Empty for a release that reports no links, so that upgrades go on.
         package var unreached: [NodeID] = []
 
-        // What the leader says about it.
+        // Whether the leader reports that the member's state differs.
         package var differs = false
         package var isReachedByLeader = true
         /// Why it stores no entries. Completes a sentence that begins with the member.
@@ -127,7 +127,7 @@ package enum StopRules {
         return nil
     }
 
-    /// What these members lack even if all their links work.
+    /// Why these members could not continue alone, even if all their links worked.
     private static func shortage(among left: [Member], in group: Group) -> Obstacle? {
         let voterCount = left.count(where: \.isVoter)
         guard voterCount >= VoterQuorum.majority(of: group.voters.count) else {

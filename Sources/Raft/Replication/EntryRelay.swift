@@ -1,5 +1,5 @@
 // Passes entries on to the members of this node's zone, for a distant leader.
-// Owns one link to each member that has got entries lately. Receives the messages from the steps of a follower, and
+// Owns one link to each member that has recently got entries. Receives the messages from the steps of a follower, and
 // sends them in order. They answer the leader, not this node.
 // Never stores or repeats anything: what is lost here, the leader sends itself.
 // Started by the Supervisor; ends with the node.

@@ -1,5 +1,5 @@
-/// The longest time for which a node's thread has lately not run. A leader sends no heartbeats in such a pause, and every
-/// voter may become leader, so derived timers outlast the pauses of all voters.
+/// The longest recent pause of a node's thread. A leader sends no heartbeats in such a pause, and every voter may become
+/// leader, so derived timers outlast the pauses of all voters.
 struct RecentPauses: Sendable {
     private var milliseconds: UInt16 = 0
     private var forgottenAt: Instant = .zero

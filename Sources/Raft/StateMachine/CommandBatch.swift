@@ -146,7 +146,7 @@ final class FailedCommand: @unchecked Sendable {
         if isNamed { TrapScope.current?.writeName() }
     }
 
-    /// Marks the current command as trapped, unless its entry does not tell what was at work. Async-signal-safe.
+    /// Marks the current command as trapped, unless its entry does not identify the code that was running. Async-signal-safe.
     func markTrap() -> Bool {
         guard let slot, !hasPart, current.load(ordering: .relaxed) != 0 else { return false }
         ApplyMarks.markTrap(in: slot)

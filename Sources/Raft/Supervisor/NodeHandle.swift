@@ -39,7 +39,7 @@ final class NodeHandle: PeerReceiver, Sendable {
     private let olderMembers: (@Sendable () -> Set<NodeID>)?
     private let ownElectionTimeout: Duration
     let watchers = Watchers()
-    /// Who is told of a member that runs a successor of this cluster.
+    /// Called with the id of a member that runs a successor of this cluster.
     let successors = LockedFunction<NodeID>()
 
     /// - Parameter forwards: Handles writes that other members forward; nil if nothing does.

@@ -2,7 +2,7 @@
 /// any thread.
 @_documentation(visibility: internal)
 public struct PeerHooks: Sendable {
-    /// What a peer is in the node's configuration.
+    /// Looks up a peer's standing in the node's configuration.
     package let standing: @Sendable (NodeID) -> PeerStanding
     /// Whether the node leads, has committed an entry since it first got this token, and can take the member's vote away.
     ///

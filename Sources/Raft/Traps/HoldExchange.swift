@@ -30,7 +30,7 @@ package final class HoldExchange: Sendable {
     }
 
     package static let interval = Duration.milliseconds(500)
-    /// In intervals. A member that is silent for longer may come back with any release.
+    /// The age, in intervals, at which a report expires. A member that is silent for longer may come back with any release.
     private static let maximumAge = 6
     private static let maximumNewsCount = 64
 

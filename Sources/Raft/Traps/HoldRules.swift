@@ -3,10 +3,10 @@
 /// A trap holds that call to that actor. Traps for three actors hold the call's name for all. A hold ends when another
 /// release runs on every member, because until then the call could still reach the code that has trapped.
 enum HoldRules {
-    /// After traps for so many actors, the fault is taken to be in the code and not in their data.
+    /// After traps in this many actors, the fault is assumed to be in the code and not in their data.
     static let actorLimit = 3
 
-    /// What one process runs.
+    /// The release that one process runs.
     struct Release: Hashable, Sendable {
         var build: String
         /// Whether all its groups have the version of its program. Until then a correction may be switched off.
@@ -48,7 +48,8 @@ enum HoldRules {
         }
     }
 
-    /// Brings back the holds of a build after a rollback. A hold that has ended stays so, and the new one gets another number.
+    /// Brings back the holds of a build after a rollback. The end of a hold is final, so each returns as a new hold with
+    /// another number.
     static func revive(_ traps: inout [Trap], of build: String) {
         for at in traps.indices where traps[at].state == .superseded && traps[at].build == build {
             var revived = traps[at]

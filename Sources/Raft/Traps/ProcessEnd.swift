@@ -1,4 +1,4 @@
-/// What the last process was doing when it ended, and who is to blame. Pure.
+/// The work that the last process was doing when it ended, and which of it may have caused the end. Pure.
 package struct ProcessEnd: Sendable {
     package struct Work: Hashable, Sendable {
         package var cluster: String
@@ -11,7 +11,7 @@ package struct ProcessEnd: Sendable {
         }
     }
 
-    /// What has trapped, by the mark of the signal handler.
+    /// The work that the signal handler has marked as trapped.
     var culprits: [Work] = []
     /// The entries and effects that were running. Empty if the end has a known cause.
     package var suspects: [Work] = []

@@ -34,7 +34,7 @@ package struct ProcessMarks: Sendable {
 
     private static func end(entries: [UInt8], scopes: [UInt8], build: String) -> ProcessEnd {
         var end = ProcessEnd()
-        // What has ended another build says nothing about this one.
+        // The crash of another build says nothing about this one.
         guard let ending = ScopeMarks.ending(in: scopes, of: build) else { return end }
         end.culprits = ScopeMarks.work(.trapped, in: scopes)
         var running = ScopeMarks.work(.effect, in: scopes)

@@ -9,7 +9,7 @@ extension ReplicaTraps {
         fileprivate let endCount: Int
     }
 
-    /// Effects that were running at so many ends run one at a time, so that the next end has a single suspect.
+    /// Effects that were running during this many crashes run one at a time, so that the next crash has a single suspect.
     private static let endCountOfTrial = 2
 
     /// Marks an attempt as running, until ``end(_:)``.

@@ -58,7 +58,7 @@ package final class ScopeMarks: @unchecked Sendable {
         var bytes = [use.rawValue]
         bytes.put(StableHash.fnv(record))
         bytes.put(counted: record)
-        // What is cut off, here or by a kill, fails its checksum.
+        // A record that is truncated, here or by a kill, fails its checksum.
         (memory + slot).update(from: bytes, count: min(bytes.count, Self.slotSize))
     }
 

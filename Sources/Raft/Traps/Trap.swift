@@ -19,11 +19,11 @@ package struct Trap: Hashable, Sendable {
         /// Only by this process, and only with the build that has trapped, so that another build tries it at once. That is for
         /// what keeps a replica from working, for hangs that may still end, and for the records of 0.5.0.
         case local
-        /// Never again.
+        /// The hold has ended for good.
         case released
-        /// Not yet: it was only running when a process ended.
+        /// Not held yet: the code was merely running when a process ended.
         case suspected
-        /// By all processes, until another release runs everywhere.
+        /// Held by all processes, until another release runs everywhere.
         case shared
         /// The same, but the build's version was not in force yet. So the same build with that version is another release.
         case sharedBeforeVersion

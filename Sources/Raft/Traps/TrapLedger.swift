@@ -2,7 +2,7 @@ internal import Synchronization
 
 /// The traps that a process knows of, for all its replicas, and the program's code that runs at the moment.
 package final class TrapLedger: Sendable {
-    /// Older ones are forgotten, except those whose entries are still in a log.
+    /// Beyond this count the oldest traps are forgotten, except those whose entries are still in a log.
     static let maximumCount = 512
 
     let build: String
@@ -15,13 +15,13 @@ package final class TrapLedger: Sendable {
     /// Hears that the process is about to end because of a trap outside an entry.
     package let onTrap = LockedFunction<Void>()
     package let hangs = HangWatch()
-    /// By cluster, what has ended the last process. Each replica records its own when it opens.
+    /// The work that has ended the last process, by cluster. Each replica records its own when it opens.
     let unrecorded = Locked<[String: [ProcessEnd.Work]]>([:])
-    /// Whether an effect runs that was running at two ends.
+    /// Whether an effect is running that was also running during two crashes.
     let isTryingSuspect = Atomic(false)
-    /// Grows whenever something may run that was refused, or the reverse.
+    /// Grows whenever a hold begins or ends.
     let revision = Atomic(0)
-    /// By cluster, who hears of each new ``revision``.
+    /// The callbacks for each new ``revision``, by cluster.
     let observers = Locked<[String: Block]>([:])
     private let traps: Locked<[Trap]>
     private let random: Locked<RandomSource>

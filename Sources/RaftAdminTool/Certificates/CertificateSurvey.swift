@@ -1,10 +1,10 @@
 /// The nodes or hosts of a cluster, and the certificates that they use.
 struct CertificateSurvey {
-    /// Those of the context file, and those that the answers name.
+    /// The addresses in the context file, and those that the members have named.
     var endpoints: [String]
     /// The ids that the cluster, or one of its groups, has in its configuration.
     var members: Set<NodeID>
-    /// Only of those that have answered.
+    /// The certificates of the members that have answered.
     var certificates: [NodeID: MemberStatus.Certificates] = [:]
 
     /// Returns the members that a revocation shuts out, or may shut out.

@@ -10,7 +10,7 @@ struct ServiceCopies {
         var context = try options.loadContext()
         context.endpoints = table.lists.compactMap { table.endpoint(of: $0.host) }
         let client = try ClientOptions.client(context, .admin, timeout: options.timeout.duration)
-        // Also those that show the number already, because their change may not be committed.
+        // This includes groups that already show the number, because their change may not be committed.
         let names = table.rows.map(\.replica.group).sorted()
         let errors = await EachGroup.run(names) { [zoneCount, isForced] position in
             let name = names[position]

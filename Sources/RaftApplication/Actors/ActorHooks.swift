@@ -10,7 +10,7 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let effect: @Sendable (Machine.Effect) -> ActorValue
     let recentChanges: @Sendable (Machine) -> RecentChanges
     let table: @Sendable (Machine, _ kind: String) throws -> ActorTable
-    /// That of the actors alone.
+    /// The size of the actors alone.
     let size: @Sendable (Machine) -> StateSize
     let demand: @Sendable (Machine, Machine.Command, _ caller: String?, ApplicationContext<Machine>) -> MessageDemand
     let groupCount: Int

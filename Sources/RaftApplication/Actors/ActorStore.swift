@@ -87,7 +87,7 @@ final class ActorStore: Sendable {
         family.withLock { $0.newest = self }
     }
 
-    /// Of an actor in the last snapshot that was written or read; 0 without one.
+    /// The average size of an actor in the last snapshot that was written or read; 0 without one.
     var averageEncodedBytes: Int { family.withLock { $0.encoded.bytes / max($0.encoded.count, 1) } }
 
     func noteWritten(_ pages: StateSize.Part) { family.withLock { $0.encoded = pages } }

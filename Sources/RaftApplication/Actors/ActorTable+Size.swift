@@ -8,7 +8,7 @@ extension ActorTable {
     /// How much more a value takes than its encoded form, by a guess: each string and list has a block of its own.
     private static let decodingFactor = 2
 
-    /// Encodes nothing, and so takes an actor that is a value for as large as the average one of the last snapshot.
+    /// Encodes nothing. It assumes that a decoded actor is as large as the average one in the last snapshot.
     func addSize(to size: inout StateSize) {
         func stride<Target: ReplicatedActor>(of _: Target.Type) -> Int { MemoryLayout<Target>.stride }
         let bytesPerValue = Self.bytesPerCell + stride(of: target) + Self.decodingFactor * store.averageEncodedBytes

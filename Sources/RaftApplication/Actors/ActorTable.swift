@@ -15,7 +15,7 @@ struct ActorTable: Sendable {
         /// How often the state has changed since a snapshot saved it and read it back, up to ``busyCount``.
         final let changeCount: Atomic<UInt8>
 
-        /// An actor with so many changes stays a value after a snapshot.
+        /// An actor with this many changes stays decoded after a snapshot.
         static var busyCount: UInt8 { 2 }
 
         init(birth: UInt64, changeCount: UInt8) {

@@ -1,6 +1,6 @@
 package import Raft
 
-/// What a client's message would ask of the memory of its group.
+/// How a client's message would affect the memory use of its group.
 package enum MessageDemand: Sendable {
     /// It was applied before, and only gets its reply again.
     case repetition

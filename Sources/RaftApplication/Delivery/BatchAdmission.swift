@@ -106,7 +106,8 @@ struct BatchAdmission<Machine: Application>: Sendable {
             // Its decoder is slow at another member, and may still return.
             guard hold.refusal.code != .unavailable else { return .notYet(hold.refusal) }
             guard !delivery.isParked else { return .notYet(hold.refusal) }
-            // The group cannot park it. To return the messages of all correct actors would lose those that none handles.
+            // The group cannot park the message. Returning all messages of this name would lose those whose senders do not
+            // implement `undelivered`.
             if !conditions.logsMessages, message.isHeldByName(in: conditions.traps) {
                 let text = "\(hold.refusal.message). Below cluster version 5, all later messages wait with it"
                 return .notYet(RaftError(.unsupportedByMembers, text))

@@ -16,7 +16,7 @@ struct BatchQueue {
     private var waiting: [Job] = []
     private var callCount = 0
 
-    /// Returns what leaves now; nil if the batch waits.
+    /// Returns the jobs to send now; nil if the batch must wait.
     mutating func add(_ job: Job) -> [Job]? {
         guard callCount < Self.maximumCallCount else {
             waiting.append(job)
@@ -26,7 +26,7 @@ struct BatchQueue {
         return [job]
     }
 
-    /// Notes the end of a call, and returns what leaves in its place.
+    /// Notes the end of a call, and returns the jobs to send next.
     mutating func ended() -> [Job]? {
         guard !waiting.isEmpty else {
             callCount -= 1

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// What stands before the rest of an application's snapshot, once its actors have sent messages or remember keys.
+/// The sections that precede the rest of an application's snapshot, once its actors have sent messages or stored keys.
 enum DeliverySections {
     static let header = Array("RAFTMSG1".utf8)
 

@@ -15,7 +15,7 @@ package struct Detour: Equatable, Sendable {
         comesFirst = leader.map(unreachable.contains) ?? true
     }
 
-    /// For a host that has none, and so does not know where the group is.
+    /// For a host that has no replica of the group, and so does not know where the group is.
     package init(from host: NodeID, unreachable: [NodeID], knownHosts: [NodeID]) {
         hosts = Set(knownHosts).subtracting(unreachable + [host]).sorted()
         comesFirst = false

@@ -24,7 +24,7 @@ struct KeptReplies: Sendable {
         size.add(message.bytes)
     }
 
-    /// At the limit, the actors whose replies are being kept can ask for no more.
+    /// At the limit, refuses further requests for a reply from the actors whose replies are being kept.
     func refusal(of message: AddressedMessage) -> String? {
         guard message.wantsReply, size.reaches(MessageStore.maximumBacklog),
             messages.suffix(100).contains(where: { $0.isFor(message.sender) })

@@ -4,7 +4,7 @@ internal import Raft
 ///
 /// It follows the other fields of an ``AddressedMessage``, so that it can be removed for a group with an earlier version.
 struct MessageHistory: Equatable, Sendable {
-    /// The entry that has first sent the message. Zero while the position on its route says that.
+    /// The entry that first sent the message. Zero as long as the message's position on its route names that entry.
     var sentAt = LogIndex.zero
     /// For a returned message, the entry in which its receiver has sent the cause. An actor that was created
     /// later is not the one that has sent it. Zero if it is not known.

@@ -20,7 +20,7 @@ final class MessageSender<Machine: Application>: Sendable {
     /// Asks for another ``act(on:)``.
     let onNews = LockedFunction<Void>()
     private weak let node: RaftNode<HostedApplication<Machine>>?
-    /// That of the same node.
+    /// The receiver of the same node.
     private let receiver: MessageReceiver<Machine>
     private let loop: any Loop
     private let traces: EntryTraces?

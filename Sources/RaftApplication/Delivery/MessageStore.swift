@@ -17,7 +17,8 @@ struct MessageStore: Sendable {
         var logsMessages = false
     }
 
-    /// A route with so much takes no new messages. It still takes replies and returned messages, which have no way back.
+    /// A route with this backlog takes no new messages. It still takes replies and returned messages, which cannot be sent
+    /// back.
     static let maximumBacklog = SizeLimit(count: 100_000, bytes: 64 << 20)
     /// Above the largest entry that any configuration allows. A smaller message is left to the leader's own limit.
     static let maximumBodyBytes = 4 << 20
@@ -50,7 +51,7 @@ struct MessageStore: Sendable {
     /// Sends an actor's message, or returns it at once.
     mutating func send(_ message: AddressedMessage, on route: MessageRoute, in entry: Stamp, version: UInt32) {
         let home = route.withinSource
-        // It must not take the room of those that can arrive.
+        // An oversized message must not take room from those that can be delivered.
         guard message.body.count <= Self.maximumBodyBytes else {
             var short = message
             short.body = []
@@ -97,7 +98,8 @@ struct MessageStore: Sendable {
         guard unlogged.advance(over: record) else { return }
         for (offset, logged) in record.messages.enumerated() {
             if let returned = try returnedByFullOutbox(logged) {
-                // It is in the right group already. On a route, it would delay the messages of other actors.
+                // The returned message is already in its sender's group. On a route, it would delay the messages of other
+                // actors.
                 let id = MessagePosition(entry: entry.id, number: UInt64(offset + 1))
                 parked.add(ParkedMessage(returned, id: id, .queued))
                 note(returned)

@@ -36,7 +36,7 @@ struct UnloggedMessages: Sendable {
 
     /// A record is larger only for a single message.
     private static let recordBytes = 256 << 10
-    /// What a leader proposes at a time. The group's clients wait behind it.
+    /// The bytes that a leader proposes at a time. The group's clients wait behind them.
     private static let proposalBytes = 2 << 20
 
     /// The end of the last record. It follows from the log alone.
@@ -95,7 +95,8 @@ struct UnloggedMessages: Sendable {
             room -= message.encodedByteCount
             total += message.encodedByteCount
         }
-        // The last entry is complete, so what other replicas have sent in it besides must not follow later.
+        // The record covers all of its last entry, so that extra messages which other replicas have computed for that entry are
+        // not logged later.
         if let last = records.last?.through {
             records[records.count - 1].through = Key(index: last.index, pair: .max, number: .max)
         }

@@ -5,7 +5,7 @@ public struct EffectLimits: Hashable, Sendable {
     /// How many effects of the queue may run at once in a group, at least 1; nil for the limit of the node or host. Give all
     /// effects of a queue the same.
     public var maximumConcurrent: Int?
-    /// After so many failed attempts of one leader, at least 1, the effect is given up; nil for never.
+    /// The effect is given up after this many failed attempts of one leader. At least 1; nil for no limit.
     public var maximumAttempts: Int?
 
     public init(queue: String = "", maximumConcurrent: Int? = nil, maximumAttempts: Int? = nil) {

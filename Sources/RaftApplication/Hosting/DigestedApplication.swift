@@ -4,7 +4,7 @@ internal import Raft
 struct DigestedApplication<Machine: Application>: Encodable {
     private enum CodingKeys: CodingKey { case state, time, timers, effects, messages, keys }
 
-    /// So many timers are hashed one by one, which lets a test name the one that differs.
+    /// Up to this many timers are hashed one by one, which lets a test name the one that differs.
     private static var maximumListedTimers: Int { 64 }
 
     let state: any Encodable

@@ -36,7 +36,7 @@ struct DutyRules {
 
     /// How long a cancelled attempt may keep its slot.
     static let grace = Duration.seconds(5)
-    /// An effect with so many attempts that never returned waits for one of them, because each keeps its memory.
+    /// An effect with this many attempts that never returned waits for one of them, because each keeps its memory.
     static let maximumStuckCount = 3
 
     /// How many effects one entry may report.
@@ -53,9 +53,9 @@ struct DutyRules {
     private(set) var failures: [EffectID: Failure] = [:]
     /// The effects that wait for the end of a hold, with its reason. They are in no queue.
     private(set) var held: [EffectID: String] = [:]
-    /// Those whose hold has ended since the last step.
+    /// The effects whose hold has ended since the last step.
     private var resumed: [EffectID] = []
-    /// What the last entry for timers has held; nil if that is not known.
+    /// The holds that the last entry for timers has named; nil if they are not known.
     private var proposedHolds: TimerHolds?
     private var beganAt: Instant?
     private var done: [EffectID] = []
@@ -145,7 +145,7 @@ struct DutyRules {
         queues[attempt.limits.queue]?.freeSlot(isRetry: attempt.number > 1)
     }
 
-    /// Makes all held effects new again. The caller holds those again that must go on waiting.
+    /// Treats all held effects as new. The caller must hold again those that still have to wait.
     mutating func resumeHeld() {
         resumed += held.keys.sorted()
         held = [:]

@@ -54,7 +54,7 @@ enum SavedContext<Machine: Application> {
     }
 }
 
-/// A header, a length of 64 bits, and so many bytes.
+/// A section has a header, a length of 64 bits, and then that many bytes.
 private enum Section: String {
     case keys = "RAFTKEY1"
     case timers = "RAFTTIM1"

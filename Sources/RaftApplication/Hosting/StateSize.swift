@@ -11,9 +11,9 @@ package struct StateSize: Equatable, Sendable {
     package var timers = Part()
     package var keys = Part()
     package var messages = Part()
-    /// What the saved actors and timers would take in addition as values, as after a migration or the start of another build.
+    /// The additional memory needed to decode all saved actors and timers, as a migration or the start of another build does.
     package var decodingBytes = 0
-    /// What the next snapshot frees of the actors that were removed.
+    /// The memory of removed actors that the next snapshot frees.
     package var removedBytes = 0
 
     var gauges: [String: Double] {
@@ -53,7 +53,7 @@ extension HostedApplication {
     fileprivate var size: StateSize {
         var size = Machine.actorHooks?.size(application) ?? StateSize()
         size.timers = StateSize.Part(count: context.timers.count, bytes: context.timers.byteCount)
-        // They may all be undecoded.
+        // Assume that no timer is decoded yet.
         size.decodingBytes += size.timers.bytes
         size.keys = StateSize.Part(count: context.keys.count, bytes: context.keys.byteCount)
         size.messages = StateSize.Part(count: context.messageStore.count, bytes: context.messageStore.byteCount)

@@ -8,7 +8,7 @@ struct MessageKeys: Sendable {
     private(set) var log = KeyLog()
     /// By the low half of the hash, which saves a third of the index.
     private var positions: [UInt64: KeyLog.Position] = [:]
-    /// The keys whose low half was taken.
+    /// The keys whose hash has the same low half as that of another key.
     private var colliding: [KeyHash: KeyLog.Position] = [:]
 
     var count: Int { log.count }

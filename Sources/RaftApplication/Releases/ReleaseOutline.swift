@@ -9,7 +9,7 @@ package struct ReleaseOutline: @unchecked Sendable {
     struct Record: Codable, Equatable {
         var version: UInt32
         var build: String
-        /// Only 0.5.0 fills it, but cannot read a record without it.
+        /// Only 0.5.0 fills this field. It is still written, because 0.5.0 cannot read a record without it.
         var shapes: [String: ReflectedShape] = [:]
         /// Nil in a record of 0.5.0.
         var storedShapes: [String: StoredShape]? = [:]

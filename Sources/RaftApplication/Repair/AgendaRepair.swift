@@ -25,7 +25,7 @@ enum AgendaRepair: ReplicatedCommand, Codable {
 extension LeaderTime {
     /// The due time of a timer that waits for an operator. To earlier releases it is just a distant time.
     static let held = LeaderTime(nanoseconds: .max - 1)
-    /// The same for one that waits for the end of a hold.
+    /// The due time of a timer that waits for the end of a hold.
     static let trapped = LeaderTime(nanoseconds: .max - 2)
 
     var isHeld: Bool { self == .held || self == .trapped }

@@ -1,7 +1,7 @@
 internal import Raft
 internal import Synchronization
 
-/// The topics that have changed lately, so that only their waiters are asked again. It is no part of the replicated state.
+/// The topics that have changed recently, so that only their waiters are asked again. It is no part of the replicated state.
 ///
 /// Copies of a state share it, and each reader has its own ``Cursor``. It begins to record when it is read, and stops when
 /// it has not been read for ``capacity`` changes. So it costs nothing while nobody waits.

@@ -9,7 +9,7 @@ package final class StateWait: Sendable {
     let waitsForLeader: Bool
     /// Whether it may see a node that has not caught up since its start.
     let seesPast: Bool
-    /// All that its condition depends on; nil for the whole state.
+    /// The only topic on which its condition depends; nil if it depends on the whole state.
     let topic: Topic?
     private let failure: @Sendable (RaftError) -> Void
     private let hasEnded = Atomic(false)

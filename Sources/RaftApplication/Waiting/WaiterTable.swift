@@ -24,7 +24,7 @@ struct WaiterTable<Waiter> {
         return taken
     }
 
-    /// Also frees the room of the others.
+    /// Removes the other waiters, and frees their memory.
     mutating func keep(where isKept: (Waiter) -> Bool) {
         var kept = WaiterTable()
         for waiter in general where isKept(waiter) { kept.add(waiter, for: nil) }

@@ -60,7 +60,7 @@ extension KeyValueClient {
 }
 
 extension KeyExpectation {
-    /// The key is there and has exactly this text.
+    /// The key exists and has exactly this text.
     public static func text(_ value: String) -> KeyExpectation { .value(Array(value.utf8)) }
 }
 

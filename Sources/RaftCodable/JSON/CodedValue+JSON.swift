@@ -91,7 +91,7 @@ extension JSONNode {
         return nil
     }
 
-    /// The way to the innermost value whose type has thrown an error of its own.
+    /// The path to the innermost value whose type has thrown an error of its own.
     fileprivate var pathOfOwnError: [JSONFault.Step]? {
         for (step, node) in children {
             if let inner = node.pathOfOwnError { return [step] + inner }

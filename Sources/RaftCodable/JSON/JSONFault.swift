@@ -18,7 +18,7 @@ package struct JSONFault: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The way to the value at fault, or to where it is missing. Empty for the whole, and for text that is not JSON.
+    /// The path to the value that is wrong or missing. Empty for the top-level value, and for text that is not JSON.
     package var path: [Step] = []
     /// It may quote the caller's text, as the path does. Neither is escaped or shortened.
     package var reason: String

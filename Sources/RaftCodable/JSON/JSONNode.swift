@@ -39,7 +39,7 @@ final class JSONNode {
 private struct Parser {
     var scanner: JSONScanner
     let maximumDepth: Int
-    /// The way to the value that is being parsed.
+    /// The path to the value that is being parsed.
     var path: [JSONFault.Step] = []
 
     func expected(_ what: String) -> JSONFault {

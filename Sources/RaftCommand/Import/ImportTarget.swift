@@ -8,7 +8,7 @@ protocol ImportTarget: Sendable {
     func leases() async throws(RaftClientError) -> [LeaseSummary]
     /// Returns false if the lease has ended.
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool
-    /// Continues with a revision unless the cluster is there already, and deletes the history before it.
+    /// Raises the cluster's revision to `revision` if it is lower, and deletes the history before it.
     func raiseRevision(to revision: UInt64) async throws(RaftClientError)
 }
 

@@ -11,7 +11,7 @@ internal import RaftPlatform
 /// Linux drops code that has not run for a while. The node's thread then waits for several reads in a row when it next
 /// needs that code, and on a busy disk it sends no heartbeat for longer than an election timeout.
 enum ProgramCode {
-    /// - Returns: the size of the code if the process may not lock so much; otherwise nil.
+    /// - Returns: the size of the code if it exceeds the process's limit of locked memory; otherwise nil.
     static func lock() -> Int? {
         guard raft_has(RAFT_PROC_FILES) else { return nil }
         let all = ranges(in: (try? String(contentsOfFile: "/proc/self/maps", encoding: .utf8)) ?? "")

@@ -130,7 +130,8 @@ extension CallRouter {
 }
 
 extension RaftClientError {
-    /// Never `refused`, whose exit code is that of an export with a line for each actor and some problems.
+    /// The error that ends an incomplete export. It is never `refused`, because that exit code means that every actor has its
+    /// line.
     var endingExport: RaftClientError {
         let advice = reason == .held ? " (run it again to get all states that are not held)" : ""
         return RaftClientError(

@@ -44,7 +44,7 @@ struct HTTPFailure: Error {
     var mayHaveApplied: Bool
     /// Whether it is the final answer of a replica, which has counted it.
     let isFromReplica: Bool
-    /// The way to the part of the JSON that is at fault.
+    /// The path to the part of the JSON that is wrong.
     private var field: [JSONFault.Step]?
     private var allowedMethods: String?
 
@@ -89,7 +89,7 @@ struct HTTPFailure: Error {
 
     private static func reason(of error: RaftClientError) -> Reason {
         if error.reason == .held { return .held }
-        // Clients repeat a call after `outcomeUnknown`, but a reply that is too large stays so.
+        // Clients repeat a call after `outcomeUnknown`, but the reply would be too large again.
         if error.reason == .node(.replyDropped) { return .lostResult }
         if error.code == .outcomeUnknown { return .outcomeUnknown }
         switch error.reason {

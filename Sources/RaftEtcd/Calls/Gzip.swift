@@ -22,7 +22,7 @@ struct Gzip: Sendable {
         self.end = unsafeBitCast(end, to: End.self)
     }
 
-    /// Returns exactly `count` bytes, or nil if `bytes` are not the compressed form of so many.
+    /// Returns exactly `count` bytes, or nil if `bytes` do not decompress to that size.
     func expanded(_ bytes: UnsafeRawBufferPointer, to count: Int) -> [UInt8]? {
         // A z_stream has 14 words, and zlib checks that. It begins with next_in, avail_in, total_in, next_out, avail_out.
         let stream = UnsafeMutableRawBufferPointer.allocate(byteCount: 14 * 8, alignment: 8)

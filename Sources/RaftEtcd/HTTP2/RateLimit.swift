@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// Allows so many events in each period of time.
+/// Allows a fixed number of events in each period of time.
 struct RateLimit {
     let maximumCount: Int
     let period: TimeAmount

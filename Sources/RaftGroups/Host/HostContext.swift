@@ -119,7 +119,7 @@ final class HostContext: @unchecked Sendable {
     /// The upper end of the election timeout in force.
     var longestTimeout: Duration { connections.timing.electionTimeout.upperBound }
 
-    /// Time is counted in beats, so that a process that was paused blames nobody.
+    /// Time is counted in beats, so that a pause of this process does not make other hosts look silent.
     func hasLasted(_ beatCount: Int, _ duration: Duration) -> Bool {
         template.heartbeatInterval * beatCount >= duration
     }

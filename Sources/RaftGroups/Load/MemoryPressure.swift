@@ -1,12 +1,12 @@
 package import Raft
 internal import Synchronization
 
-/// How near a host of actors is to its memory limit. The numbers are those of its beat.
+/// How near a host of actors is to its memory limit. The raw values are sent in its beats.
 package enum MemoryLevel: UInt32, Sendable {
     case enough = 1
     /// It has no room for more actors or keys.
     case short
-    /// Its actors have grown all the same, and the system is about to kill it.
+    /// Its existing actors have kept growing, and the system is about to kill it.
     case exhausted
 }
 
@@ -24,13 +24,13 @@ package final class MemoryPressure: Sendable {
         let time: Instant
     }
 
-    /// How long the report of a host counts that has become silent. It must be able to store on its return what was
+    /// How long a silent host's last report stays in force. That host must be able to store on its return what was
     /// accepted meanwhile, but one that is gone must not hold its groups back for ever.
     static let reportLifetime = Duration.seconds(600)
 
     /// What this host says in its beats; nil until it has started all replicas and measured.
     package let ownLevel = Locked<MemoryLevel?>(nil)
-    /// None has enough.
+    /// The last reports of the hosts that lack memory.
     private let reports = Locked<[NodeID: Report]>([:])
     private let hasReports = Atomic(false)
 

@@ -59,7 +59,8 @@ package struct HostBeat: Hashable, Sendable {
     /// Nil while it starts, without actors, and before 0.6.0.
     package var memoryLevel: MemoryLevel?
 
-    /// What counts for a host that has named no version. Up to this one, only the members of a group have to read it.
+    /// The version assumed for a host that has named none. Up to this version, only the members of a group must be able to read
+    /// it.
     package static let assumedVersion = ClusterVersion.standbys
 
     /// Whether it is a ``DamagedHost``, which has no directory.

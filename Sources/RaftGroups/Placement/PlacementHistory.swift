@@ -1,7 +1,7 @@
 internal import Raft
 
-/// What the planner has seen over time: which moves make progress, which have failed, and how long members have been ailing.
-/// Pure. A planner that begins without it only waits longer.
+/// The planner's history: which moves make progress, which have failed, and how long members have stored no entries. Pure. A
+/// planner that begins without it only waits longer.
 struct PlacementHistory {
     private struct Member: Hashable {
         let group: Int
@@ -17,11 +17,11 @@ struct PlacementHistory {
     private struct Failures {
         var count = 0
         var avoidedUntil = Instant.zero
-        /// The ``DiskState/run`` of the host. A restart may have mended it.
+        /// The ``DiskState/run`` of the host at its last failure. A restart may have removed the cause.
         var run: UInt64?
     }
 
-    /// Waiting times double with each failure, so often.
+    /// Waiting times double with each failure, at most this many times.
     private static let maximumDoublingCount = 5
 
     /// How long a first move may be without progress. Its target is avoided four times as long.

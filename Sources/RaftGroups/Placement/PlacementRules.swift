@@ -8,11 +8,11 @@ struct PlacementRules {
     struct Host {
         enum Condition {
             case fit
-            /// It gets no replica and loses none: it is drained, or has not been silent or stalled for long.
+            /// The host neither gets nor loses replicas: it is drained, or has only briefly been silent or stalled.
             case unfit
-            /// It has been silent for long.
+            /// The host has been silent for long enough to be replaced.
             case lost
-            /// It is retired, or has not written for long.
+            /// The host is retired, or has been unable to write for long enough to be replaced.
             case leaving
         }
         var id: NodeID
@@ -21,7 +21,7 @@ struct PlacementRules {
         var condition = Condition.fit
         /// Whether the last move to it has failed. A repair then prefers any other host.
         var hasFailed = false
-        /// Whether that was lately. It then gets only what no other host can take.
+        /// Whether that failure was recent. The host then gets only replicas that no other host can take.
         var isAvoided = false
     }
 
@@ -32,9 +32,9 @@ struct PlacementRules {
         var isSettled = true
         /// The members that do not store its entries at the moment.
         var ailing: Set<NodeID> = []
-        /// Those that have not for long.
+        /// The members that have stored no entries for long enough to be replaced.
         var stuck: Set<NodeID> = []
-        /// Those whose replica is gone or of no use. Their own host can take a new one.
+        /// The members whose replica is gone or unusable. The same host can take a new one.
         var broken: Set<NodeID> = []
         /// The hosts that cannot take a new replica: they still have an old one, or a move to them has failed.
         var closed: Set<NodeID> = []

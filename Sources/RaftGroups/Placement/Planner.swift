@@ -47,7 +47,8 @@ actor Planner<Machine: StateMachine>: HostActor {
 
     // MARK: For other parts
 
-    /// Of the hosts that can write, the one that reaches most others plans, and of those the one with the lowest id.
+    /// Whether this host is the planner: the one that reaches most others among the hosts that can write. The lowest id breaks
+    /// a tie.
     nonisolated var isInCharge: Bool {
         let own = connections.beat
         guard !own.isStalled else { return false }

@@ -8,7 +8,7 @@ struct ReplicaEnd: Sendable {
     var lineage: [UInt64]?
     /// Why the data is set aside; nil erases it, if its generation is known.
     var reasonToKeep: String?
-    /// Whether a new replica follows. After a crash in between, the next start begins that.
+    /// Whether a new replica follows. After a crash in between, the next start creates it.
     var keepsMove = false
 }
 

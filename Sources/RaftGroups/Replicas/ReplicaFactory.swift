@@ -37,7 +37,7 @@ struct ReplicaFactory<Machine: StateMachine>: HostPart {
             conditions: context.conditions)
     }
 
-    /// Gives a replica its loop and its node, and does not start that.
+    /// Gives a replica its loop and its node, without starting the node.
     func makeNode(for replica: Replica<Machine>, _ share: HostShare, _ hooks: HostHooks<Machine>) throws
         -> PublishedReplica<Machine>
     {

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// Who reaches whom, and how fast, as one host knows it from the beats.
+/// The links between hosts and their round trips, as one host knows them from the beats.
 struct HostLinks {
     /// The broken links between running hosts. A host that is down has none.
     let broken: Set<BrokenLink>
@@ -18,10 +18,10 @@ struct HostLinks {
             })
     }
 
-    /// Whether this host hears that one, or hears one that reaches it.
+    /// Whether this host hears `host`, or hears a third host that reaches it.
     func isRunning(_ host: NodeID) -> Bool { running.contains(host) }
 
-    /// False also for a caller before 0.6.0, which does not say so.
+    /// Always false for a caller before 0.6.0, which does not report its links.
     func reaches(from caller: NodeID, to host: NodeID) -> Bool { beats[caller]?.roundTrips[host] != nil }
 
     /// Whether all of these hosts that are heard report round trips, as they do from 0.6.0 on.

@@ -2,7 +2,7 @@
 package struct MemoryUse: Sendable {
     /// The anonymous memory of the process, with that of the program's own code.
     package var residentBytes: Int
-    /// What the saved actors and timers would take in addition as values.
+    /// The additional memory needed to decode all saved actors and timers.
     package var decodingBytes: Int
     package var replicaCount: Int
     /// Above this the process is killed.

@@ -1,6 +1,6 @@
 /// Limits how many refusals of each caller are recorded, so that none can fill the disk or hide another. Pure.
 struct RefusalBudget {
-    /// A caller gets so many records at once, and one more at each ``interval``.
+    /// A caller gets this many records at once, and one more at each ``interval``.
     static let burstCount = 200
     static let interval = Duration.milliseconds(100)
 

@@ -23,7 +23,7 @@ package struct BackupTurnRules {
     package static func pause(_ interval: Duration) -> Duration {
         min(max(interval / 8, .milliseconds(200)), .seconds(60))
     }
-    /// A member that has missed so many reports is ignored.
+    /// A member that has missed this many reports is ignored.
     private static let missableCount = 3
 
     /// Takes a member's report.

@@ -98,7 +98,7 @@ package final class NodeServer: Sendable {
         var loops = NodeLoops.with(shared.loop)
         loops.release = { [release = loops.release, resources = shared.resources] in
             release()
-            // Whoever drops a node that never ran has nobody who closes this; the node needs it until here.
+            // If a node is dropped without having run, nothing else closes its resources. They must stay alive until here.
             withExtendedLifetime(resources) {}
         }
         let node = try RaftNode(

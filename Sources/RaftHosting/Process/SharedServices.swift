@@ -22,7 +22,7 @@ package final class SharedServices: Sendable {
     package var peerServer: RPCServer? { listeners.peers }
     package var principal: Principal { certificates.principal }
     package var metricsPort: Int? { listeners.metrics?.port }
-    /// That of the listener for metrics, else the one that the program has chosen; nil if nothing collects any.
+    /// The backend of the listener for metrics, or else the program's own; nil if no metrics are collected.
     package var metricsBackend: (any MetricsFactory)? {
         let backend = listeners.metrics?.metrics.backend ?? MetricsSystem.factory
         return backend is NOOPMetricsHandler ? nil : backend

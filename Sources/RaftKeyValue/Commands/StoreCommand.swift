@@ -17,7 +17,7 @@ package enum StoreCommand: Hashable, Sendable {
     /// Another command with its caller. The output is a ``CommandReply``.
     indirect case request(Caller, StoreCommand)
     case changeAccess(AccessChange)
-    /// Continues with this revision unless the state is there already, and deletes the history before it.
+    /// Raises the state's revision to this one if it is lower, and deletes the history before it.
     case raiseRevision(UInt64)
     case checkpointLeases(LeaseCheckpoint)
     /// Stands for a command of a session that a node has refused, so that all attempts of it get one answer.

@@ -14,10 +14,10 @@ final class RecordWriteBack: Sendable {
 
     /// The number of bytes written at a time.
     static let step = 1 << 20
-    /// After a step, the disk is left to others for so many times as long as it took. On a slow disk, files are then
-    /// deleted before their turn.
+    /// After a step, writing pauses for this multiple of the step's duration. On a slow disk, files are then deleted before
+    /// their turn.
     private static let rest = 3
-    /// There is less rest once a file has waited this long, or so many bytes wait, because Linux would soon write them.
+    /// The pauses get shorter once a file has waited this long, or too many bytes wait, because Linux would soon write them.
     private static let maximumDelay = Duration.seconds(15)
     private static let maximumWaitingBytes = 256 << 20
 

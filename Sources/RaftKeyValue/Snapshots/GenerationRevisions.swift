@@ -1,7 +1,7 @@
 /// Orders the revisions of a cluster's generations. A backup knows nothing of the generations after it, so the order comes
 /// from the wall clock: a generation begins at the microseconds since 1970, and no cluster writes that fast for long.
 package enum GenerationRevisions {
-    /// A revision that is further ahead than this belongs to another generation. No member lags so much.
+    /// A revision that is further ahead than this belongs to another generation. No member lags that far.
     package static let maximumLead: UInt64 = 1 << 30
 
     /// Whether a state with this difference between revisions and indexes has begun at the clock.

@@ -25,7 +25,7 @@ package struct StateTakeover: Sendable {
         self.committedThrough = committedThrough
     }
 
-    /// The same for a state whose revisions are so much above the indexes of their entries.
+    /// Returns a copy for a state whose revisions are `offset` above the indexes of their entries.
     func moved(by offset: UInt64) -> StateTakeover {
         var first = start + offset
         // The gap would carry such revisions weeks ahead of the clock, and above those of later generations.

@@ -101,7 +101,7 @@ struct UserLedger: Sendable {
         rights.limits[.bytes].flatMap { byteCount(of: rights.user) >= $0 ? .userBytes(limit: $0) : nil }
     }
 
-    /// Why the user may not have so many more leases; nil if it may.
+    /// Why the user may not have `count` more leases; nil if it may.
     func lackOfLeases(_ rights: KeyRights, adding count: Int = 1) -> RefusalReason? {
         rights.limits[.leases].flatMap { leaseCount(of: rights.user) + count > $0 ? .userLeases(limit: $0) : nil }
     }

@@ -95,7 +95,7 @@ package struct GroupList: Hashable, MappedMessage {
         package var movingFrom: NodeID?
         /// Whether it does not hold all its data and its vote yet.
         package var isLacking = false
-        /// Whether it serves although it has a problem, because that is a hold.
+        /// Whether its only problem is a hold, so that it still serves.
         package var onlyHolds = false
         /// Whether it waits before an entry, or cannot start, because its program has trapped.
         package var isTrapped = false

@@ -195,7 +195,7 @@ public struct MemberStatus: Hashable, Sendable {
     package var backups: Backups?
     /// Nil before 0.5.0.
     package var safeguards: Safeguards?
-    /// Whom the node reaches. Nil unless it is a single node that leads or follows, and before 0.6.0.
+    /// The members that the node reaches. Nil unless it is a single node of 0.6.0 or later that leads or follows.
     package var links: MemberLinks?
     /// Set only by the leader of an application.
     package var application: ApplicationStatus?

@@ -30,7 +30,7 @@ package final class NodeFinder {
     /// Whether this call looks for a new leader for all others.
     private var isSearching = false
 
-    /// While other nodes answer, a call waits only so long for a new connection.
+    /// While other nodes answer, a call waits only this long for a new connection.
     private static let briefTimeout = Duration.milliseconds(100)
     /// The time that a node is given to refuse a call, besides the way.
     private static let answerTime = Duration.milliseconds(20)

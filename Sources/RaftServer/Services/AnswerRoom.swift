@@ -9,7 +9,7 @@ enum AnswerRoom: Equatable {
     /// The read may try, and must wait if its answer is larger than ``MemoryShare/smallBytes``.
     case small
     case none
-    /// The read has found that its answer is larger than usual, and so many bytes are reserved for it.
+    /// The read has found that its answer is larger than usual, and this many bytes are reserved for it.
     case reserved(Int)
 
     /// Thrown by a read whose answer does not fit.

@@ -16,7 +16,7 @@ struct LastingDefects: Episode {
         }
         try PassingFaults(world: world).awaitEnd()
         try world.placement.awaitOrder()
-        // Whoever plans now must still be able to.
+        // The host that is now the planner must still be able to plan.
         addDefect()
         try world.placement.awaitOrder()
         try world.pass(milliseconds: 10_000)

@@ -23,7 +23,7 @@ struct Alarms: Application, Codable {
     typealias Effect = Int
     private enum CodingKeys: CodingKey { case eventCount }
 
-    /// An alarm with a higher number also sets the one that is so much lower, at once.
+    /// An alarm with a higher number at once sets the alarm whose number is lower by this distance.
     static let echoDistance = 6
 
     private(set) var eventCount = 0

@@ -12,7 +12,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     package struct Events: Sendable {
         /// A write or a sync has failed, and nothing can be written any more.
         package var failed: @Sendable (RaftError) -> Void
-        /// These replicas should make a snapshot, because so many bytes of the log are theirs.
+        /// Called with the replicas that should make a snapshot, and the bytes that each holds in the log.
         package var crowded: @Sendable ([(replica: Incarnation, byteCount: Int)]) -> Void
 
         package init(

@@ -5,7 +5,7 @@
 ///
 /// Invariant: ``serials`` only grows, whatever later lists omit, whichever lists are passed on, and whoever is trusted.
 struct RevocationSet: Sendable {
-    /// For each signer. A list that would exceed it is refused whole.
+    /// The limit for each signer. A list that would exceed it is refused as a whole.
     var maximumSerialCount = 2_000_000
 
     private(set) var serials = RevokedSerials()
@@ -13,7 +13,7 @@ struct RevocationSet: Sendable {
     /// The names of the signers of which a list was refused.
     private(set) var fullSigners: Set<String> = []
 
-    /// Adds what an earlier run has known. Nothing proves it, so it must not come from the network.
+    /// Adds the revocations that an earlier run has stored. They have no signature, so they must not come from the network.
     mutating func remember(_ kept: RevokedSerials) { serials.formUnion(kept) }
 
     /// Adds the lists that one of the signers has signed, and returns how many those are.

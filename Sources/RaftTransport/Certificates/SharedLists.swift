@@ -14,7 +14,7 @@ struct SharedLists: Sendable {
     }
 
     var maximumBytes = 3 << 19
-    /// For one list.
+    /// The limit for one list.
     var maximumSerialCount = 20_000
 
     /// Newest first.

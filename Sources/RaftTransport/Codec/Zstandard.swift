@@ -39,7 +39,7 @@ struct Zstandard: Sendable {
         return result.isEmpty ? nil : result
     }
 
-    /// Returns exactly `count` bytes, or nil if `bytes` are not the compressed form of so many.
+    /// Returns exactly `count` bytes, or nil if `bytes` do not decompress to that size.
     func expanded(_ bytes: ArraySlice<UInt8>, to count: Int) -> [UInt8]? {
         guard count > 0 else { return [] }
         let result = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in

@@ -2,7 +2,7 @@
 package struct WireVersion: Hashable, Comparable, Sendable {
     let number: UInt32
 
-    /// That of the releases up to 0.5.0, which name none. ``ReleasedWire`` translates it.
+    /// The version of the releases up to 0.5.0, which announce none. ``ReleasedWire`` translates it.
     package static let first = WireVersion(number: 1)
     /// Every message between members is protobuf, with one field for one fact.
     package static let newest = WireVersion(number: 2)

@@ -1,4 +1,4 @@
-/// Who is told about a request while it is being answered. All are called on the connection's event loop.
+/// The callbacks for a request that is being answered. All are called on the connection's event loop.
 package struct HTTPExchange {
     /// Set for a response that has many parts, or may take any time.
     package var observer: (any HTTPStreamObserver)?

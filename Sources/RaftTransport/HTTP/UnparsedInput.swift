@@ -1,7 +1,7 @@
 internal import NIOCore
 internal import NIOHTTP1
 
-/// Measures what the HTTP parser has taken without a result. The parser itself would wait for a header without end.
+/// Counts the input that the HTTP parser has consumed without a result. The parser itself would wait for an endless header.
 final class UnparsedInput: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

@@ -14,8 +14,8 @@ package struct CallSummary: Hashable, Sendable {
 /// The metrics of a listener: refused connections by the rule that they broke, finished calls by method and status, and
 /// the latencies of answered calls by method.
 final class TransportMetrics: Sendable {
-    /// While other calls are open on a connection, one call of so many is timed. Reading the clock for every answer would
-    /// cost more than sending the answer's frame.
+    /// While other calls are open on a connection, one in this many is timed. Reading the clock for every answer would cost
+    /// more than sending the answer's frame.
     static let callsPerTiming = 16
 
     private let factory: any MetricsFactory

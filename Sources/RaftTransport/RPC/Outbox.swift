@@ -67,7 +67,7 @@ final class Outbox: Sendable {
         self.taker = taker
     }
 
-    /// What both sides have agreed on. Members make no call before that.
+    /// The version on which both sides have agreed. Members make no call before it is known.
     var wireVersion: WireVersion {
         get { WireVersion(number: wireNumber.load(ordering: .relaxed)) }
         set { wireNumber.store(newValue.number, ordering: .relaxed) }

@@ -51,7 +51,7 @@ struct PingWatch {
         return now.uptimeNanoseconds
     }
 
-    /// Bytes have arrived, so the other side is there.
+    /// Bytes have arrived, so the other side is alive.
     mutating func received() { unansweredSince = nil }
 
     /// Measures the last ping. Answers to earlier ones, and numbers that were never sent, do not count.

@@ -58,9 +58,8 @@ package struct Validity: Hashable, Sendable {
         return (seconds / size, unit)
     }
 
-    /// Leaves out the authorities that have had their time, unless this side's certificate depends on them: those that
-    /// have expired, and those whose successor has been valid for longer than they still are. SPIRE keeps both in its
-    /// bundle.
+    /// Leaves out authorities that have expired or been replaced, unless this side's certificate depends on them. SPIRE keeps
+    /// both kinds in its bundle. An authority counts as replaced once its successor's age exceeds its own remaining lifetime.
     static func relevant(_ all: [Validity], now: Int64) -> [Validity] {
         all.filter { old in
             guard old.kind == .authority, !old.isInChain, old.level(now: now) > 0 else { return true }

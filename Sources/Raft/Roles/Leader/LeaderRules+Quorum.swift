@@ -48,7 +48,7 @@ extension LeaderRules {
         return "has not answered \(progress[at].contact.hasAnswered ? "for \(time)" : "in this term")\(reason)"
     }
 
-    /// A description of every voter that has not answered lately, for the log.
+    /// A description of every voter that has not answered recently, for the log.
     func silentVoters(_ state: borrowing NodeState) -> String {
         (state.membership.current?.voters ?? []).filter { !isInContact($0, state) }.map { id in
             "node \(id)\(state.membership.current?.address(of: id).map { " at \($0)" } ?? "") \(silence(of: id, state))"

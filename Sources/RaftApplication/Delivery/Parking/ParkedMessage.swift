@@ -5,7 +5,7 @@ struct ParkedMessage: Sendable {
     enum State: UInt8 {
         /// The leader delivers it as soon as it is not held, and those before it are delivered.
         case queued = 1
-        /// The same for one whose entry was passed over or skipped. It may trap again, so other pairs go first.
+        /// Like `queued`, but its entry was passed over or skipped. It may trap again, so other pairs go first.
         case leftOut
         /// An operator has skipped its entry. No hold says when it is safe, so it waits for a retry.
         case suspended

@@ -34,7 +34,7 @@ struct RedeliveryRules {
 
     /// The pairs whose queues may be ready.
     private var turns = Deque<UInt64>()
-    /// The same for queues that begin with a message which was left out. If that traps again, the others have arrived.
+    /// The pairs whose first message was left out. They go last, so that the others have arrived if it traps again.
     private var lastTurns = Deque<UInt64>()
     /// First messages that are held at ``holdsRevision``.
     private var held: Set<MessagePosition> = []

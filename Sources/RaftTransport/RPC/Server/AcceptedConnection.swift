@@ -53,7 +53,7 @@ package final class AcceptedConnection: Sendable {
     /// Counts a finished call in the metrics.
     package func ended(_ method: Method, _ code: RPCStatus.Code) { metrics.ended(method, code) }
 
-    /// While other calls are open on a connection, the latency of one call of so many is recorded.
+    /// While other calls are open on a connection, the latency of one in this many is recorded.
     package static let callsPerTiming = TransportMetrics.callsPerTiming
 
     /// Records the latency of a call that is being answered with success. Streams have none.

@@ -20,7 +20,7 @@ struct DataCopies {
     /// The last entry that is on this leader's disk and has the copies of its data that a commit needs.
     var limit: LogIndex { min(durableIndex, onVoters, inZones(configuration.policy.durableZones)) }
 
-    /// The last entry that is on disk in so many zones. One zone needs no name.
+    /// The last entry that is on disk in `count` zones. For a count of 1, members need no recorded zone.
     func inZones(_ count: Int) -> LogIndex {
         guard count > 1 else { return configuration.members.map(\.id).filter(keepsData).map(held).max() ?? 0 }
         return Self.highest(zones { _ in true }.values.map { $0.map(held).max() ?? 0 }, reachedBy: count)
