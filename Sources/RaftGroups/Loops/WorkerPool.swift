@@ -119,8 +119,16 @@ package final class WorkerPool: Sendable {
     private func begin(_ thread: ThreadLoop) {
         thread.post(
             Block { [self] in
-                while let loop = next(for: thread) { loop.run() }
+                while let loop = next(for: thread) { run(loop) }
             })
+    }
+
+    /// A loop with further work keeps its thread unless others wait. Scheduling it again would set a timer in vain.
+    private func run(_ loop: PooledLoop) {
+        while loop.run() {
+            let othersWait = state.withLock { !$0.ready.isEmpty }
+            if othersWait { return schedule(loop) }
+        }
     }
 
     private func next(for thread: ThreadLoop) -> PooledLoop? {
@@ -162,7 +170,8 @@ private final class PooledLoop: Loop {
         if !wasScheduled { pool.schedule(self) }
     }
 
-    func run() {
+    /// Runs the work that waits, and returns whether more has arrived meanwhile.
+    func run() -> Bool {
         let work = state.withLock { state in
             defer { state.work = [] }
             return state.work
@@ -170,11 +179,10 @@ private final class PooledLoop: Loop {
         thread.store(raft_thread_id(), ordering: .relaxed)
         for unit in work { unit.activate() }
         thread.store(0, ordering: .relaxed)
-        let hasMore = state.withLock { state in
+        return state.withLock { state in
             state.isScheduled = !state.work.isEmpty
             return state.isScheduled
         }
-        if hasMore { pool.schedule(self) }
     }
 
     func after(_ delay: Duration, _ unit: any Activated) { pool.timers.after(delay, Block { [self] in post(unit) }) }
