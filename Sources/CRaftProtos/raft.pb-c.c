@@ -1908,7 +1908,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__neighbour__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__neighbour__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__append_reply__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__peer__v1__append_reply__field_descriptors[8] =
 {
   {
     "term",
@@ -1994,6 +1994,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__append_reply__field_descri
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "waives_notice",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__AppendReply, waives_notice),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__append_reply__field_indices_by_name[] = {
   5,   /* field[5] = hint_index */
@@ -2003,11 +2015,12 @@ static const unsigned raft__peer__v1__append_reply__field_indices_by_name[] = {
   6,   /* field[6] = sequence */
   1,   /* field[1] = stream */
   0,   /* field[0] = term */
+  7,   /* field[7] = waives_notice */
 };
 static const ProtobufCIntRange raft__peer__v1__append_reply__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
 {
@@ -2017,7 +2030,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__append_reply__descriptor =
   "Raft__Peer__V1__AppendReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__AppendReply),
-  7,
+  8,
   raft__peer__v1__append_reply__field_descriptors,
   raft__peer__v1__append_reply__field_indices_by_name,
   1,  raft__peer__v1__append_reply__number_ranges,

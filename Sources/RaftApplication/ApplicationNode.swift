@@ -39,6 +39,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         // The rules for timers, keys and messages depend on it.
         configuration.environment.wantedVersion = .newest
         configuration.environment.isApplication = true
+        configuration.environment.knowsAllWaiters = true
         let pressure = MessagePressure()
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { entry, _, _ in
             switch entry.content {

@@ -86,6 +86,6 @@ public struct NodeMetrics: Sendable {
 
     /// Reports the status whenever it may have changed, until the node ends or the task is cancelled.
     public func run(_ node: RaftNode<some StateMachine>) async {
-        for await status in node.statuses { report(status) }
+        for await status in node.statuses(awaitingCommits: false) { report(status) }
     }
 }

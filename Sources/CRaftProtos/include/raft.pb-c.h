@@ -328,10 +328,15 @@ struct  Raft__Peer__V1__AppendReply
    * The sequence number of the request.
    */
   uint64_t sequence;
+  /*
+   * Only for ACCEPTED: nobody waits for these entries at the sender, so their commit needs no heartbeat of its own. The
+   * sender withdraws that by repeating the reply without it. Releases before 0.6.0 neither set nor read it.
+   */
+  protobuf_c_boolean waives_notice;
 };
 #define RAFT__PEER__V1__APPEND_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__append_reply__descriptor) \
-    , 0, 0, RAFT__PEER__V1__APPEND_OUTCOME__REJECTED, 0, 0, 0, 0 }
+    , 0, 0, RAFT__PEER__V1__APPEND_OUTCOME__REJECTED, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__HeartbeatRequest

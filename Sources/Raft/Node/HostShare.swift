@@ -36,6 +36,8 @@ package final class HostConditions: @unchecked Sendable {
     package var timeoutPercentage = 100
     /// The newest cluster version that each other host is known to read.
     package var versions: [NodeID: ClusterVersion] = [:]
+    /// The shortest round trip of the last minutes to each host that can be reached; zero while too few are measured.
+    package var roundTrips: [NodeID: Duration] = [:]
 
     package init() {}
 }
@@ -47,6 +49,13 @@ struct Unawaited: Equatable {
     var writes = false
     /// That a peer has accepted entries.
     var acknowledgements = false
+    /// The same, but only with a ``NoticeWaiver``.
+    var waivers = false
+
+    func contains(_ reply: PeerReply) -> Bool {
+        guard case .append(let append) = reply, case .accepted = append.outcome else { return false }
+        return acknowledgements || (waivers && append.waivesNotice)
+    }
 }
 
 /// Where a node on a host stands in the election of its group. The host limits how many take place at once.
@@ -101,6 +110,12 @@ package final class HostShare: @unchecked Sendable {
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 
+    /// A host measures far more round trips than one of its groups, which may never have seen a quiet moment.
+    func isNear(_ host: NodeID) -> Bool {
+        guard let roundTrip = conditions.roundTrips[host] else { return false }
+        return roundTrip > .zero && roundTrip < RoundTrip.farAway
+    }
+
     func lengthening(_ timing: ClusterTiming) -> ClusterTiming {
         timing.lengthened(toPercentage: conditions.timeoutPercentage)
     }
@@ -132,7 +147,7 @@ package final class HostShare: @unchecked Sendable {
     /// - Parameter isForStep: false if it only takes a message.
     package func prefetch(isForStep: Bool) { workingSet.prefetch(isForStep: isForStep) }
 
-    package var awaitsAcknowledgements: Bool { !unawaited.acknowledgements }
+    package var awaitsAcknowledgements: Bool { !unawaited.acknowledgements && !unawaited.waivers }
 
     /// Gives everything back, once the node has ended.
     package func release() {

@@ -42,6 +42,9 @@ package struct NodeEnvironment: Sendable {
     package var isWitness = false
     /// Whether it holds an application or actors.
     package var isApplication = false
+    /// Whether ``CommitWaiters`` hears of everyone who waits for an entry. That is not so for a program's own state machine,
+    /// which may act on each command that it applies.
+    package var knowsAllWaiters = false
     /// Set by the node if its commands or its state are `Encodable`.
     var dataForm: DataForm?
     /// A leader raises the cluster to it as soon as all can read it, unless the version is held.

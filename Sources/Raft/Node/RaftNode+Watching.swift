@@ -3,7 +3,12 @@ extension RaftNode {
 
     /// The node's current status, followed by each new status. A slow consumer sees only the latest one. The stream
     /// ends when the node ends, and does not keep the node running.
-    public var statuses: AsyncStream<NodeStatus> {
+    public var statuses: AsyncStream<NodeStatus> { statuses(awaitingCommits: settings.environment.knowsAllWaiters) }
+
+    /// - Parameter awaitingCommits: whether the consumer counts among the ``CommitWaiters``.
+    package func statuses(awaitingCommits: Bool) -> AsyncStream<NodeStatus> {
+        let waiters = awaitingCommits ? commitWaiters : nil
+        waiters?.beginWait()
         let (stream, continuation) = AsyncStream.makeStream(
             of: NodeStatus.self, bufferingPolicy: .bufferingNewest(1))
         let watcher = StatusSequence { [applier] status in
@@ -13,7 +18,10 @@ extension RaftNode {
         } finish: {
             continuation.finish()
         }
-        continuation.onTermination = { _ in watcher.end() }
+        continuation.onTermination = { _ in
+            watcher.end()
+            waiters?.endWait()
+        }
         handle.watch(watcher)
         return stream
     }
@@ -83,9 +91,9 @@ extension RaftNode {
         within timeout: Duration? = nil, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool
     ) async throws(RaftError) -> NodeStatus {
         let slot = PendingCallSlot()
-        applyDelay?.beginWait()
+        commitWaiters.beginWait()
         defer {
-            applyDelay?.endWait()
+            commitWaiters.endWait()
             handle.watchers.noteAbandoned()
         }
         return try await waiting(slot) { done in

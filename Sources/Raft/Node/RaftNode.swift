@@ -15,7 +15,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let applier: any ApplierProtocol
     package let gate: ServingGate
     package let traps: ReplicaTraps?
-    package var applyDelay: ApplyDelay? { applier.delay }
+    package var commitWaiters: CommitWaiters { applier.commitWaiters }
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
@@ -177,6 +177,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         {
             return call.fail(error)
         }
+        // The key-value server's own periodic reads need no recent state.
+        if !consistency.alwaysAsksLeader, forClient || settings.environment.isApplication { commitWaiters.noteRead() }
         if consistency == .local {
             applier.serve([call], at: .zero)
         } else {

@@ -35,4 +35,6 @@ public enum ReadConsistency: Sendable, Hashable {
     /// Reads the current state of this node, which may lag behind by any amount of time. It needs no leader. After a
     /// start it may show an older state than before, unless ``Configuration/refusesReadsUntilCaughtUp`` is set.
     case local
+
+    var alwaysAsksLeader: Bool { self == .linearizable || self == .lease }
 }

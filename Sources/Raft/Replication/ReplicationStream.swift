@@ -119,11 +119,7 @@ actor ReplicationStream: PatientLinkObserver {
         loop.post(Block { [self] in onLoop { if !$0.isEnded { $0.onOpen(incarnation, hello) } } })
     }
     nonisolated func linkReceived(_ reply: PeerReply) {
-        var wakes = true
-        if share?.unawaited.acknowledgements == true, case .append(let append) = reply, case .accepted = append.outcome
-        {
-            wakes = false
-        }
+        let wakes = share?.unawaited.contains(reply) != true
         mailbox.post(.reply(reply, from: peer), wakes: wakes)
     }
     nonisolated func linkClosed(_ reason: LinkFailure) {

@@ -15,6 +15,13 @@ struct RoundTrip: Sendable {
     private var lastRound: UInt64 = 0
     /// When a measurement last began.
     private var begunAt: Instant?
+    /// Load can lengthen all of `samples`, so a round trip below ``farAway`` is remembered for longer.
+    private static let nearPeriod = Duration.seconds(60)
+    private var nearAt: Instant?
+
+    var wasNearRecently: Bool { nearAt != nil }
+
+    mutating func noteNear(now: Instant) { nearAt = now }
 
     /// Only the first heartbeat of a round is measured: its reply cannot be taken for that of another one.
     mutating func sent(round: UInt64, now: Instant) {
@@ -34,10 +41,15 @@ struct RoundTrip: Sendable {
         if samples.count < Self.maximumCount { samples.append(sample) } else { samples[next] = sample }
         next = (next + 1) % Self.maximumCount
         shortest = samples.min()
+        if sample < Self.farAway { noteNear(now: now) }
+        if let since = nearAt, now - since > Self.nearPeriod { nearAt = nil }
     }
 
-    /// Forgets a heartbeat whose reply will not come.
-    mutating func streamEnded() { awaited = nil }
+    /// Forgets a heartbeat whose reply will not come. The peer may return in another place.
+    mutating func streamEnded() {
+        awaited = nil
+        nearAt = nil
+    }
 
     /// The time that nine of ten messages need at most, or nil if too few were measured. The rest were probably lost once
     /// and sent again.

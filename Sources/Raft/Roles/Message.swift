@@ -14,6 +14,8 @@ enum Message: Sendable {
     case campaign
     /// Waits until everything committed so far is on disk in so many zones.
     case awaitCopies(Int, PendingCompletion)
+    /// Callers have begun or ceased to wait for new entries at this node.
+    case commitWaiters(arePresent: Bool)
 
     // From peers.
     case request(PeerRequest, reply: any ReplyPath)

@@ -86,6 +86,7 @@ final class RoleRunner<Rules: RoleRules> {
         state.keepHistoryID(&effects)
         if state.floor != nil { state.seekFloor(&effects) }
         if !state.traces.isEmpty { state.noteTraces(&effects) }
+        state.reviewWaiver(&effects)
         var bug: String?
         if let violation = before.violation(state) {
             bug = "bug: this node broke an invariant: \(violation)"

@@ -38,12 +38,11 @@ enum Following {
         }
         // The leader does not hear what a relay hears.
         let path = request.carrier == nil ? path : state.pathToLeader(request.stream) ?? path
+        let waivesNotice = state.mayWaiveNotice(of: request, path)
         func reply(_ outcome: AppendReply.Outcome, in term: Term) -> AddressedReply {
-            AddressedReply(
-                path: path,
-                reply: .append(
-                    AppendReply(
-                        term: term, stream: request.stream, sequence: request.sequence, outcome: outcome)))
+            var reply = AppendReply(term: term, stream: request.stream, sequence: request.sequence, outcome: outcome)
+            if case .accepted = outcome { reply.waivesNotice = waivesNotice }
+            return AddressedReply(path: path, reply: .append(reply))
         }
         let term = state.currentTerm
         if request.previous.index < state.commitIndex { state.settings.reached(.previousBelowCommit) }
@@ -95,6 +94,7 @@ enum Following {
         }
         state.commit(through: min(request.leaderCommit, request.last.index))
         state.orderApply(&effects)
+        if waivesNotice { state.waiver = NoticeWaiver(request, path) }
         return .stay
     }
 

@@ -40,6 +40,8 @@ enum Housekeeping {
             state.noteLogRoom(shortage, &effects)
         case .stateRoom(let change):
             state.noteRoom(change, &effects)
+        case .commitWaiters(let arePresent):
+            state.hasCommitWaiters = arePresent
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
         case .stop(let call):

@@ -78,6 +78,10 @@ struct NodeState: ~Copyable, Sendable {
     /// How recent this node's state is known to be. Every role maintains it.
     var freshness: Freshness
     var indexReads = IndexReads()
+    /// What ``CommitWaiters`` has last reported.
+    var hasCommitWaiters = true
+    /// The latest one, until its entries are known to be committed.
+    var waiver: NoticeWaiver?
     /// Nil once it is reached.
     var floor: StateFloor?
 
@@ -605,10 +609,15 @@ extension NodeState {
                     outcome: .unknown, leader: leader == me ? nil : leaderHint)))
     }
 
+    /// Whether one of this node's rules waits until further entries are applied.
+    var rulesAwaitEntries: Bool {
+        !indexReads.isEmpty || floor != nil || isRebuilding || isStopping || snapshots.isWanted || logShortage != nil
+            || !traces.isEmpty || membership.currentID.index > lastApplied
+    }
+
     /// Whether this node follows a leader, and none of its rules waits for the state machine; see ``ApplyDelay``.
     var mayApplyLater: Bool {
-        leader != me && leader != nil && indexReads.isEmpty && floor == nil && !isRebuilding && !isStopping
-            && !snapshots.isWanted && logShortage == nil && traces.isEmpty && membership.currentID.index <= lastApplied
+        leader != me && leader != nil && !rulesAwaitEntries
             && applyingBytes < min(ApplyDelay.maximumBytes, settings.maximumApplyBytes)
     }
 

@@ -26,6 +26,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     nonisolated let gate: ServingGate
     nonisolated let traps: ReplicaTraps?
     nonisolated let delay: ApplyDelay?
+    nonisolated let commitWaiters: CommitWaiters
     private let maximumBytes: Int
     private let failedCommand: FailedCommand
 
@@ -66,7 +67,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     @exclusivity(unchecked) private var traced: [TracedEntry] = []
     @exclusivity(unchecked) private var waitingReads: [(index: LogIndex, calls: [PendingCall])] = []
     private var waitingLists: [(index: LogIndex, done: @Sendable (SessionTable) -> Void)] = []
-    /// Whether `delay` has been told that reads wait.
+    /// Whether `commitWaiters` has been told that reads wait.
     private var isAwaited = false
     private var isLoading = false
     /// How long this actor has applied commands since it last read its mailbox.
@@ -117,9 +118,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         self.reader = reader
         self.maximumBytes = maximumBytes
         let mailbox = MessageQueue<ApplierMessage>(loop: loop)
-        let length = settings.environment.share?.noticeDelay ?? ApplyDelay.usualLength
         self.mailbox = mailbox
-        delay = Machine.execution == .worker ? ApplyDelay(length: length, node: node, applier: mailbox) : nil
+        let delay = Machine.execution == .worker ? ApplyDelay(settings, node: node, applier: mailbox) : nil
+        self.delay = delay
+        commitWaiters = CommitWaiters(settings, node: node, delay: delay)
         unownedExecutor = loop.asUnownedSerialExecutor()
         mailbox.setOwner(self)
     }
@@ -255,7 +257,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         swap(&taken, &incoming)
         if isAwaited == (waitingReads.isEmpty && waitingLists.isEmpty) {
             isAwaited.toggle()
-            if isAwaited { delay?.beginWait() } else { delay?.endWait() }
+            if isAwaited { commitWaiters.beginWait() } else { commitWaiters.endWait() }
         }
         WakeupBatch.end { if lastApplied > before { reportApplied() } }
     }

@@ -6,6 +6,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     var gate: ServingGate { get }
     /// Nil if the state machine runs on the node's loop.
     var delay: ApplyDelay? { get }
+    var commitWaiters: CommitWaiters { get }
     func add(to set: inout WorkingSet)
     /// Turns a write that another member has forwarded into a proposal. `done` is called once, on any thread, with the
     /// encoded output.

@@ -2,20 +2,22 @@
 ///
 /// Why it is safe: only wake-ups are left out. Each message is in its mailbox at once and in order, so a read finds the
 /// same state as without the delay.
-package final class ApplyDelay: Activated {
+final class ApplyDelay: Activated {
     /// On a host it is ``HostShare/noticeDelay``, by which a follower may lag anyway.
     static let usualLength = Duration.milliseconds(5)
     /// Longer runs would gain little, and the node stops ordering runs when too many bytes wait.
     static let maximumBytes = 256 << 10
 
     private let rules: Locked<ApplyDelayRules>
-    private let length: Duration
     private let node: MessageQueue<Message>
     private let applier: MessageQueue<ApplierMessage>
 
-    init(length: Duration, node: MessageQueue<Message>, applier: MessageQueue<ApplierMessage>) {
-        rules = Locked(ApplyDelayRules(length: length))
-        (self.length, self.node, self.applier) = (length, node, applier)
+    init(_ settings: Configuration, node: MessageQueue<Message>, applier: MessageQueue<ApplierMessage>) {
+        let share = settings.environment.share
+        let sharesTimers = share != nil && settings.environment.knowsAllWaiters
+        rules = Locked(ApplyDelayRules(length: share?.noticeDelay ?? Self.usualLength, sharesTimers: sharesTimers))
+        self.node = node
+        self.applier = applier
     }
 
     func order(_ run: CommittedRun) { post(.apply(run), to: applier) }
@@ -30,22 +32,24 @@ package final class ApplyDelay: Activated {
 
     /// Call it after a step that has ordered a run that the node does not wait for.
     func noteRun(now: Instant) {
-        if rules.withLock({ $0.noteRun(now: now) }) { node.loop.after(length, self) }
+        if rules.withLock({ $0.noteRun(now: now) }) { setTimer(now: now) }
     }
 
     func stopCollecting() { if rules.withLock({ $0.stopCollecting() }) { wakeBoth() } }
 
-    /// Makes the node apply each entry at once, until ``endWait()``. Reads need not call it.
-    package func beginWait() { if rules.withLock({ $0.beginWait() }) { wakeBoth() } }
-    package func endWait() { rules.withLock { $0.endWait() } }
+    /// Makes the node apply each entry at once, until ``endWait()``.
+    func beginWait() { if rules.withLock({ $0.beginWait() }) { wakeBoth() } }
+    func endWait() { rules.withLock { $0.endWait() } }
 
-    package func activate() {
+    func activate() {
         let now = node.loop.now
         guard rules.withLock({ $0.timerFired(now: now) }) else { return wakeBoth() }
         // The node reads its reports when the next entries arrive.
         applier.wake()
-        node.loop.after(length, self)
+        setTimer(now: now)
     }
+
+    private func setTimer(now: Instant) { node.loop.after(rules.withLock { $0.timerDelay(now: now) }, self) }
 
     private func wakeBoth() {
         applier.wake()

@@ -4,13 +4,27 @@
 ///
 /// Invariant: while it collects, a timer is set for at most `length`.
 struct ApplyDelayRules: Sendable {
+    /// With shared timers, runs count as close if they are less than this many times `length` apart.
+    private static let sharedFactor = 4
+
     let length: Duration
+    /// Whether the timers of all replicas of a host end together. One wake-up of a thread then serves them all, which pays
+    /// even if each has only one run.
+    let sharesTimers: Bool
     private(set) var isCollecting = false
     private var hasTimer = false
     private var orderedAt: Instant?
     private var waiterCount = 0
 
-    init(length: Duration) { self.length = length }
+    init(length: Duration, sharesTimers: Bool = false) {
+        self.length = length
+        self.sharesTimers = sharesTimers
+    }
+
+    func timerDelay(now: Instant) -> Duration {
+        guard sharesTimers, length > .zero else { return length }
+        return length - Duration(attoseconds: now.attoseconds % length.attoseconds)
+    }
 
     /// Notes a run that the node itself does not wait for. Returns whether to set a timer.
     mutating func noteRun(now: Instant) -> Bool {
@@ -38,5 +52,8 @@ struct ApplyDelayRules: Sendable {
 
     mutating func endWait() { waiterCount -= 1 }
 
-    private func isBusy(_ now: Instant) -> Bool { orderedAt.map { now - $0 < length } ?? false }
+    private func isBusy(_ now: Instant) -> Bool {
+        guard let orderedAt else { return false }
+        return now - orderedAt < (sharesTimers ? length * Self.sharedFactor : length)
+    }
 }

@@ -47,7 +47,9 @@ extension NodeState {
     /// Takes a digest when every committed entry is applied here, because other members are then likely to be at the
     /// same entry. Called with each heartbeat.
     mutating func compareState(_ effects: inout Effects) {
-        guard lastApplied == commitIndex, digests.isDue(lastApplied: lastApplied, now: now) else { return }
+        // Without a commit notice, this very heartbeat has committed the last entry. The Applier gets that entry first.
+        let applied = waiver?.through == commitIndex ? applyOrdered : lastApplied
+        guard applied == commitIndex, digests.isDue(lastApplied: applied, now: now) else { return }
         effects.add(.digestState)
     }
 }

@@ -352,7 +352,10 @@ actor Supervisor: Activated {
     private func publish(_ role: any RoleActor, _ now: Instant) {
         let withPeers =
             now - peersReportedAt >= settings.heartbeatInterval || settings.shouldInject(.freshStatus)
-        if withPeers { peersReportedAt = now }
+        if withPeers {
+            peersReportedAt = now
+            applier.commitWaiters.expire(now: now)
+        }
         let (report, members) = handle.update { status in role.report(into: &status, withPeers: withPeers) }
         deadline = report.deadline
         areWritesUnawaited = report.areWritesUnawaited
@@ -593,7 +596,7 @@ actor Supervisor: Activated {
             .streamStarted,
             .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
             .campaign, .rejoining, .rejoinQuestion,
-            .overslept, .paused,
+            .overslept, .paused, .commitWaiters,
             .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotPiece,
             .snapshotInstalled:
             break

@@ -142,6 +142,8 @@ public struct AppendReply: Hashable, Sendable {
     /// The sequence number of the request.
     public var sequence: UInt64
     public var outcome: Outcome
+    /// Whether the sender can wait for the next append or heartbeat to learn that the accepted entries are committed.
+    package var waivesNotice = false
     public init(term: Term, stream: StreamID, sequence: UInt64, outcome: Outcome) {
         self.term = term
         self.stream = stream

@@ -126,6 +126,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         directory.send(.tick)
         connections.tick(hasElections: elections.hasBacklog)
         context.conditions.timeoutPercentage = connections.timers.percentage
+        context.conditions.roundTrips = connections.beat.roundTrips
         if connections.hasPaused { inventory.send(.processPaused) }
         elections.send(.tick)
         deletedNames.send(.tick)

@@ -77,7 +77,7 @@ package final class KeyValueFrontend: Sendable {
         self.spans = spans
         self.now = now
         electionTimeout = limits.electionTimeout
-        waits = RevisionWaits(published, node.applyDelay, now: now)
+        waits = RevisionWaits(published, node.commitWaiters, now: now)
         watches = WatchHub(
             node: node, published, audit, maximumCount: limits.maximumWatchCount, windowBytes: limits.watchWindowBytes,
             pageBytes: limits.watchPageBytes, on: watchLoop)

@@ -10,13 +10,13 @@ final class RevisionWaits: Sendable {
         let done: @Sendable (_ isApplied: Bool) -> Void
     }
     private let published: PublishedState
-    private let delay: ApplyDelay?
+    private let commitWaiters: CommitWaiters?
     private let now: @Sendable () -> Duration
     private let waits = Locked<[Wait]>([])
     private let hasWaits = Atomic(false)
 
-    init(_ published: PublishedState, _ delay: ApplyDelay?, now: @escaping @Sendable () -> Duration) {
-        self.delay = delay
+    init(_ published: PublishedState, _ commitWaiters: CommitWaiters?, now: @escaping @Sendable () -> Duration) {
+        self.commitWaiters = commitWaiters
         self.published = published
         self.now = now
     }
@@ -24,7 +24,7 @@ final class RevisionWaits: Sendable {
     /// - Parameter done: called once, on any thread.
     func wait(for revision: UInt64, within timeout: Duration, done: @escaping @Sendable (_ isApplied: Bool) -> Void) {
         let wait = Wait(revision: revision, deadline: now() + timeout, done: done)
-        delay?.beginWait()
+        commitWaiters?.beginWait()
         waits.withLock { waits in
             waits.append(wait)
             hasWaits.store(true, ordering: .sequentiallyConsistent)
@@ -52,7 +52,7 @@ final class RevisionWaits: Sendable {
             return ended
         }
         for wait in ended {
-            delay?.endWait()
+            commitWaiters?.endWait()
             wait.done(wait.revision <= current)
         }
     }

@@ -99,7 +99,7 @@ final class WatchHub: Sendable {
 
     private func accept(_ stream: RPCStream, _ observer: (any EtcdWatchObserver)?) -> Watcher {
         let rights = published.isEnforced ? published.policy.rights(of: stream.principal.name) : nil
-        node.applyDelay?.beginWait()
+        node.commitWaiters.beginWait()
         let (watcher, refusal) = state.withLock { state -> (Watcher, RPCStatus?) in
             let watcher = Watcher(stream, self, number: state.nextNumber(), observer: observer)
             if let refusal = state.refusal(of: rights, maximumCount: maximumCount) { return (watcher, refusal) }
@@ -108,7 +108,7 @@ final class WatchHub: Sendable {
             return (watcher, nil)
         }
         if let refusal {
-            node.applyDelay?.endWait()
+            node.commitWaiters.endWait()
             stream.end(refusal)
         }
         return watcher
@@ -119,7 +119,7 @@ final class WatchHub: Sendable {
     func remove(_ watcher: Watcher) {
         let range = state.withLock { state -> KeyRange? in
             guard state.remove(watcher) else { return nil }
-            node.applyDelay?.endWait()
+            node.commitWaiters.endWait()
             if state.watchers.isEmpty { hasWatchers.store(false, ordering: .sequentiallyConsistent) }
             return watcher.range
         }

@@ -27,6 +27,7 @@ extension PeerCodec {
             body.term = append.term.rawValue
             body.stream = append.stream.rawValue
             body.sequence = append.sequence
+            body.waives_notice = append.waivesNotice ? 1 : 0
             switch append.outcome {
             case .accepted(let through):
                 body.outcome = RAFT__PEER__V1__APPEND_OUTCOME__ACCEPTED
@@ -148,10 +149,11 @@ extension PeerCodec {
                 case RAFT__PEER__V1__APPEND_OUTCOME__REJECTED: outcome = .rejected
                 default: throw refuse("append outcome \(body.outcome.rawValue)")
                 }
-                return .append(
-                    AppendReply(
-                        term: Term(body.term), stream: StreamID(rawValue: body.stream), sequence: body.sequence,
-                        outcome: outcome))
+                var reply = AppendReply(
+                    term: Term(body.term), stream: StreamID(rawValue: body.stream), sequence: body.sequence,
+                    outcome: outcome)
+                reply.waivesNotice = body.waives_notice != 0
+                return .append(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT:
                 guard let body = envelope.pointee.heartbeat?.pointee else { throw refuse("no body") }
                 var zone = ProtobufCodec.string(body.zone)

@@ -18,7 +18,7 @@ struct TableTests {
         case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
             appendRead
         case tick, electionTimeout
-        case overslept, paused
+        case overslept, paused, commitWaiters
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
         case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies, logUnreadable
 
@@ -63,6 +63,7 @@ struct TableTests {
             case .tick: [.tick, .electionTimeout]
             case .overslept: [.overslept]
             case .paused: [.paused]
+            case .commitWaiters: [.commitWaiters]
             case .request(.snapshot, _): [.snapshot]
             case .reply(.snapshot, _): [.snapshotReply]
             case .triggerSnapshot: [.triggerSnapshot]
@@ -147,6 +148,7 @@ struct TableTests {
             case .tick, .electionTimeout: return .tick
             case .overslept: return .overslept(.seconds(9))
             case .paused: return .paused(.ms(200))
+            case .commitWaiters: return .commitWaiters(arePresent: false)
             case .snapshot: return request(.snapshot(piece(of: manifest(7, 4), term: 5, leader: 2, stream: stream)))
             case .snapshotReply:
                 return .reply(
@@ -282,6 +284,7 @@ struct TableTests {
         .logRoom: Array(repeating: Cell(.stay, "warning"), count: 5),
         .applied: Array(repeating: drop, count: 5),
         .digested: Array(repeating: drop, count: 5),
+        .commitWaiters: Array(repeating: drop, count: 5),
         .paused: Array(repeating: drop, count: 5),
         .applyFailed: [
             Cell(.become(machine)), Cell(.become(machine)), Cell(.become(machine)),

@@ -122,7 +122,7 @@ struct ApplyDelayTests {
     @Test("Nothing is delayed until the last watch has ended")
     func watches() throws {
         let stage = try Stage()
-        let delay = try #require(stage.node.applyDelay)
+        let delay = stage.node.commitWaiters
         stage.commit(count: 4)
         delay.beginWait()
         delay.beginWait()
@@ -151,6 +151,15 @@ struct ApplyDelayTests {
         stage.node.stop { _ in }
         stage.loop.run()
         #expect(stage.takeRuns() == [1, 1, 3])
+    }
+
+    @Test("The replicas of a host collect rarer runs too, and their timers end together")
+    func sharedTimers() {
+        var rules = ApplyDelayRules(length: .ms(50), sharesTimers: true)
+        let timers = [0, 300, 420].map { rules.noteRun(now: .ms($0)) }
+        #expect(timers == [false, false, true])
+        let delays = [400, 420, 449].map { rules.timerDelay(now: .ms($0)) }
+        #expect(delays == [.ms(50), .ms(30), .ms(1)])
     }
 
     @Test("One timer serves however often the collecting stops and begins")

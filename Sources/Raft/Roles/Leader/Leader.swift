@@ -100,6 +100,8 @@ extension LeaderRules {
             state.noteLogRoom(shortage, &effects)
         case .stateRoom(let change):
             state.noteRoom(change, &effects)
+        case .commitWaiters(let arePresent):
+            state.hasCommitWaiters = arePresent
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
         case .pushSnapshot(let peer, let call):

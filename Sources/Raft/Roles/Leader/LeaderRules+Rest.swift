@@ -21,7 +21,7 @@ extension LeaderRules {
     func endsRest(_ message: Message) -> Bool {
         switch message {
         case .reply(.heartbeat, _), .tick, .durable, .applied, .digested, .triggerSnapshot, .snapshotBuilt,
-            .unreachable:
+            .unreachable, .commitWaiters:
             false
         // Attempts to reach a member that is down.
         case .streamEnded(let peer, let id, _): position(of: peer).map { progress[$0].stream == id } ?? false
@@ -101,7 +101,7 @@ extension LeaderRules {
                 configuration.member(peer.peer)?.isPromotedWhenReady == true
                 || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred
                     && state.settings.environment.share?.avoids(peer.peer) != true)
-            return peer.matchIndex == last && peer.notice.toldIndex == last && !isAwaited
+            return peer.matchIndex == last && !peer.needsNotice(ofCommit: last) && !isAwaited
         }
     }
 }

@@ -330,13 +330,16 @@ struct LeaderRules: RoleRules {
     func unawaited(_ state: borrowing NodeState) -> Unawaited {
         guard !state.isResting, hasOnlyWrites(state) else { return Unawaited() }
         let (durable, last) = (state.durableIndex, state.log.last.index)
+        let isAllSentAndCommitted =
+            state.commitIndex == last && progress.indices.allSatisfy { progress[$0].nextIndex > last }
         return Unawaited(
             // No commit can follow before a peer answers.
             writes: state.commitIndex <= durable && state.membership.current?.voters.count ?? 0 > 1
                 && progress.indices.allSatisfy { progress[$0].matchIndex <= durable },
-            // All is sent and committed, and a step follows soon to tell the peers so.
-            acknowledgements: state.commitIndex == last && nextNotice != nil
-                && progress.indices.allSatisfy { progress[$0].nextIndex > last })
+            // A step follows soon to tell the peers of the commit.
+            acknowledgements: isAllSentAndCommitted && nextNotice != nil,
+            // The step of the next heartbeat is early enough.
+            waivers: isAllSentAndCommitted && progress.indices.allSatisfy { !progress[$0].contact.isLongWay })
     }
 
     // Reports what happens to the entries of traced calls.

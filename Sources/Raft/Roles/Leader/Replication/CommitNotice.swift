@@ -1,11 +1,39 @@
-/// What a leader has told a peer about the commit index.
+/// What a leader has told a peer about the commit index, and what the peer wants to be told.
+///
+/// Every append and heartbeat carries that index. A notice is an extra heartbeat for a peer that should not wait for the next
+/// of them. A peer gets notices unless it sends a ``NoticeWaiver``. The indexes only grow on one stream, so acknowledgements
+/// may arrive in any order.
 struct CommitNotice: Sendable {
     /// Through which entry the peer knows that all is committed.
-    var toldIndex: LogIndex = 0
+    private(set) var toldIndex: LogIndex = 0
+    /// The last entry that the peer has acknowledged with a waiver.
+    private var waivedIndex: LogIndex = 0
+    /// The last entry that it has acknowledged without one.
+    private var wantedIndex: LogIndex = 0
     /// When to tell it more in a heartbeat, if no append does so before; nil if there is nothing to tell.
     var tellAt: Instant?
 
     mutating func told(committedThrough index: LogIndex) { toldIndex = max(toldIndex, index) }
+
+    mutating func acknowledged(through index: LogIndex, isWaived: Bool, now: Instant) {
+        if isWaived {
+            waivedIndex = max(waivedIndex, index)
+            return
+        }
+        // The peer withdraws a waiver, so someone there is waiting already.
+        if index > toldIndex, index <= waivedIndex { tellAt = now }
+        wantedIndex = max(wantedIndex, index)
+    }
+
+    func isWaived(through index: LogIndex) -> Bool { index <= waivedIndex && wantedIndex <= toldIndex }
+}
+
+extension Progress {
+    /// A distant peer gets notices in spite of its waiver, because a withdrawal would take a long round trip.
+    func needsNotice(ofCommit commitIndex: LogIndex) -> Bool {
+        guard min(matchIndex, commitIndex) > notice.toldIndex else { return false }
+        return !notice.isWaived(through: matchIndex) || contact.isLongWay
+    }
 }
 
 extension LeaderRules {
@@ -15,9 +43,7 @@ extension LeaderRules {
         let planned = state.settings.environment.share == nil ? nil : nextNotice
         nextNotice = nil
         for at in progress.indices {
-            guard min(progress[at].matchIndex, state.commitIndex) > progress[at].notice.toldIndex,
-                !progress[at].isWitness
-            else {
+            guard progress[at].needsNotice(ofCommit: state.commitIndex), !progress[at].isWitness else {
                 progress[at].notice.tellAt = nil
                 continue
             }

@@ -43,6 +43,7 @@ extension LeaderRules {
                     return
                 }
                 _ = progress[at].accepted(sequence: reply.sequence, through: through, now: state.now)
+                progress[at].notice.acknowledged(through: through, isWaived: reply.waivesNotice, now: state.now)
             case .conflict(let previous, let hint):
                 let possibleMatch = state.log.terms.lastPossibleMatch(with: hint)
                 if !isAwaited { state.settings.reached(.lateRefusal) }
@@ -59,6 +60,9 @@ extension LeaderRules {
             let hasMoved = progress[at].facts.zone != reply.zone
             let wasWitness = progress[at].isWitness
             progress[at].heartbeatAnswered(reply, now: state.now)
+            if state.settings.environment.share?.isNear(from) == true {
+                progress[at].contact.roundTrip.noteNear(now: state.now)
+            }
             // A witness applies no commands, so their version does not matter to it.
             if progress[at].isWitness != wasWitness { checkVersions(at, state, &effects) }
             if !reply.reached.isEmpty { survey.note(reply.reached, by: from) }
@@ -125,7 +129,7 @@ extension LeaderRules {
             var request = AppendRequest(
                 term: state.currentTerm, leader: state.me, stream: stream, sequence: progress[at].nextSequence,
                 previous: LogID(term: previousTerm, index: previousIndex), leaderCommit: state.commitIndex, entries: [])
-            request.isLongWay = state.settings.compressesForDistantMembers && progress[at].contact.isFarAway
+            request.isLongWay = state.settings.compressesForDistantMembers && progress[at].contact.isLongWay
             if var entries = state.log.entries(from: nextIndex, through: last, maximumBytes: window) {
                 if leavesOutCommands { entries = entries.map(\.withoutCommands) }
                 if phase == .replicate || !state.settings.shouldInject(.emptyProbe) { request.entries = entries }

@@ -68,7 +68,7 @@ extension LeaderRules {
         let order = OutgoingSnapshot(
             term: state.currentTerm, leader: state.me, stream: stream,
             manifest: progress[at].witness.isRecorded ? manifest.withoutState : manifest,
-            isLongWay: state.settings.compressesForDistantMembers && progress[at].contact.isFarAway)
+            isLongWay: state.settings.compressesForDistantMembers && progress[at].contact.isLongWay)
         effects.add(.sendSnapshot(progress[at].peer, order))
     }
 

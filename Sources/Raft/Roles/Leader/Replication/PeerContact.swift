@@ -36,6 +36,9 @@ struct PeerContact: Sendable {
     /// outlive the peer for a long time.
     func hasAnswered(within limit: Duration, now: Instant) -> Bool { hasAnswered && now - answeredAt < limit }
 
-    /// Whether the way to the peer is long enough for compression to save time.
+    /// Whether distance, and not load, makes the round trips long. Only then does compression save time.
+    var isLongWay: Bool { isFarAway && !roundTrip.wasNearRecently }
+
+    /// Whether the latest round trips were as long as those to another data center.
     var isFarAway: Bool { roundTrip.shortest.map { $0 >= RoundTrip.farAway } ?? false }
 }

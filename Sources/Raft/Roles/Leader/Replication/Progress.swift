@@ -69,7 +69,7 @@ struct Progress: Sendable {
         matchIndex = 0
         contact.streamStarted()
         facts.streamStarted(incarnation, versions)
-        notice.toldIndex = 0
+        notice = CommitNotice()
         // The peer may run another release now.
         relay.isAble = false
         witness.isClaimed = isWitness
