@@ -92,6 +92,13 @@ struct PeerCodecTests {
             }
     }
 
+    @Test("An acknowledgement keeps its waiver of a commit notice")
+    func waiver() throws {
+        var reply = AppendReply(term: 1, stream: StreamID(rawValue: 2), sequence: 3, outcome: .accepted(through: 4))
+        reply.waivesNotice = true
+        #expect(try PeerCodec.decodeReply(PeerCodec.encode(.append(reply))) == .append(reply))
+    }
+
     @Test("Every request survives encoding and decoding")
     func requestsRoundTrip() throws {
         for request in Self.requests {
