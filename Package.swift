@@ -41,9 +41,10 @@ let wholeModule = [
     "-whole-module-optimization", "-disable-batch-mode", "-no-emit-module-separately-wmo", "-num-threads", "1",
     "-Xfrontend", "-gnone",
 ]
+let unoptimized = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
 /// A release build tests the optimized modules. Optimizing the tests too would take over ten minutes for `RaftTests` alone.
 let testSettings: [SwiftSetting] =
-    [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+    [unoptimized]
     + ([.essential, .all].contains(testChoice) ? [.unsafeFlags(wholeModule, .when(configuration: .debug))] : [])
 
 /// What only nodes need that speak over a network, and their programs. `traits: []` beside the dependency on this package
@@ -418,11 +419,12 @@ func runtimeExample(_ path: String, _ product: Target.Dependency = "RaftRuntime"
         name: name(ofExample: path), dependencies: [product], path: "Examples/\(path)", packageAccess: false)
 }
 
-/// An example of a release, unchanged. It may use deprecated names.
+/// An example of a release, unchanged. It may use deprecated names. It is never optimized, which saves CI minutes; today's
+/// examples try the optimizer.
 func released(_ name: String, _ uses: [String], packageAccess: Bool = false, settings: [SwiftSetting] = language)
     -> Target
 {
     .executableTarget(
         name: "Released\(name)", dependencies: uses.map(dependency), path: "Tests/Data/Compatibility/Programs/\(name)",
-        packageAccess: packageAccess, swiftSettings: settings)
+        packageAccess: packageAccess, swiftSettings: settings + [unoptimized])
 }
