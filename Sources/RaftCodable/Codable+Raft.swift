@@ -29,6 +29,7 @@ func read<Value: Decodable>(_ type: Value.Type, as kind: CBOR.Use, from bytes: A
         throw UnencodableValue(reason: String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
     do {
+        if bytes.count == 1, bytes.first == CBOR.Major.map { return try CBORDecoder.decodeEmpty(type) }
         return try withEnoughStack(for: kind) { depth in
             try CBORDecoder.decode(type, from: CBORIndex(bytes, maximumDepth: depth), isStrict: kind != .output)
         }

@@ -31,11 +31,7 @@ package enum CodedValue {
     }
 
     /// Nil unless the bytes are UTF-8.
-    package static func text(_ bytes: ArraySlice<UInt8>) -> String? {
-        // `init(validating:as:)` is not specialized, and looks up types for each call. That pays only for a long text.
-        bytes.count <= 256 && bytes.allSatisfy { $0 < 0x80 }
-            ? String(decoding: bytes, as: UTF8.self) : String(validating: bytes, as: UTF8.self)
-    }
+    package static func text(_ bytes: ArraySlice<UInt8>) -> String? { bytes.text(at: bytes.indices) }
 
     /// Encodes a part of a snapshot, and checks that it can be decoded.
     package static func state<Value: Codable>(_ value: Value) throws -> [UInt8] {

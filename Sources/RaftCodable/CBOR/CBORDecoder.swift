@@ -45,10 +45,29 @@ final class CBORDecoder: Decoder {
         lastFound = place + 1
     }
 
+    /// Decodes the empty map, which is the form of every value without properties. No step of reading it changes a decoder,
+    /// so one serves for any number of values.
+    static func decodeEmpty<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        let decoder = try spareForEmpty.take() ?? makeForEmpty()
+        defer { spareForEmpty.keep(decoder) }
+        return try decoder.value(type)
+    }
+
+    private static let spareForEmpty = ThreadSpare<CBORDecoder>()
+
+    private static func makeForEmpty() throws -> CBORDecoder {
+        let whole = Whole(try CBORIndex([CBOR.Major.map], maximumDepth: 1), isStrict: false)
+        return CBORDecoder(whole, whole.index.tokens[0], place: 0, in: nil, at: .unnamed)
+    }
+
     /// - Parameter isStrict: Whether a field that the type does not have is an error.
     static func decode<Value: Decodable>(_ type: Value.Type, from index: consuming CBORIndex, isStrict: Bool) throws
         -> Value
     {
+        // The usual replies need a decoder only for an error.
+        if type == Int.self, let value = Int(index.tokens[0], in: index) { return exactCast(value) }
+        if type == Bool.self, let value = Bool(index.tokens[0], in: index) { return exactCast(value) }
+        if type == String.self, let value = String(index.tokens[0], in: index) { return exactCast(value) }
         let whole = Whole(index, isStrict: isStrict)
         // The suspects refer to the whole, and a value may keep its decoder.
         defer { (whole.isStrict, whole.suspects) = (false, []) }

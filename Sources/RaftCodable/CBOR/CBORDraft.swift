@@ -36,6 +36,20 @@ struct CBORDraft: ~Copyable {
     private var hasOnlyASCIIKeys = true
     /// The members by key of each map that was searched, under the member that was its last one then.
     private var keyIndexes: [Int: [String: Int]]?
+    // Empty, except while the final bytes are written.
+    private var spareResult = UniqueBuffer<UInt8>()
+    private var sparePending = UniqueBuffer<Pending>()
+
+    /// Whether its buffers are small enough to be kept for another value.
+    var isSmall: Bool { pieces.capacity <= 4096 && members.capacity <= 256 && spareResult.capacity <= 8192 }
+
+    /// Makes it a new draft, with the same buffers.
+    mutating func reset() {
+        pieces.removeAll()
+        members.removeAll()
+        hasOnlyASCIIKeys = true
+        keyIndexes = nil
+    }
 
     // MARK: Containers
 
@@ -171,16 +185,19 @@ struct CBORDraft: ~Copyable {
     }
 
     /// Appends the final bytes of a value, or nothing if it has too many levels.
-    func write(_ content: Content, into bytes: inout [UInt8], maximumDepth: Int) throws {
+    mutating func write(_ content: Content, into bytes: inout [UInt8], maximumDepth: Int) throws {
         if case .scalar(let range) = content { return pieces.copy(range, to: &bytes) }
         if case .map(let map) = content, map.count == 0 { return bytes.append(CBOR.Major.map) }
-        var result = UniqueBuffer<UInt8>()
-        var pending = UniqueBuffer<Pending>()
+        var result = exchange(&spareResult, with: UniqueBuffer())
+        var pending = exchange(&sparePending, with: UniqueBuffer())
         result.reserve(pieces.count + 2 * members.count)
         guard write(content, into: &result, pending: &pending) <= maximumDepth else {
             throw CBOR.TooDeep(maximumDepth: maximumDepth)
         }
         result.copy(0..<result.count, to: &bytes)
+        result.removeAll()
+        spareResult = result
+        sparePending = pending
     }
 
     /// Returns the number of levels.

@@ -18,6 +18,29 @@ final class CBOREncoder: Encoder {
             self.refusesNaN = refusesNaN
             self.json = json
         }
+
+        // A draft takes up to five allocations, which cost more than encoding a small value.
+        private static let spareForCommands = ThreadSpare<Whole>()
+        private static let spareForOthers = ThreadSpare<Whole>()
+
+        private static func spare(refusesNaN: Bool) -> ThreadSpare<Whole> {
+            refusesNaN ? spareForCommands : spareForOthers
+        }
+
+        /// Returns one with an empty draft; if possible the one that this thread has used last.
+        fileprivate static func take(maximumDepth: Int, refusesNaN: Bool, json: JSONWriter?) -> Whole {
+            if json == nil, let used = spare(refusesNaN: refusesNaN).take(), used.maximumDepth == maximumDepth {
+                return used
+            }
+            return Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json)
+        }
+
+        fileprivate static func giveBack(_ whole: inout Whole) {
+            // A value may have kept its encoder, and would write into the draft of a later value.
+            guard isKnownUniquelyReferenced(&whole), whole.json == nil, whole.draft.isSmall else { return }
+            whole.draft.reset()
+            spare(refusesNaN: whole.refusesNaN).keep(whole)
+        }
     }
 
     let whole: Whole
@@ -57,9 +80,10 @@ final class CBOREncoder: Encoder {
         _ value: some Encodable, into bytes: inout [UInt8], refusesNaN: Bool, maximumDepth: Int,
         for json: JSONWriter? = nil
     ) throws {
-        let whole = Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json)
+        var whole = Whole.take(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json)
         let content = try whole.content(of: value, in: nil, at: .unnamed, depth: 0)
         try whole.draft.write(content, into: &bytes, maximumDepth: maximumDepth)
+        Whole.giveBack(&whole)
     }
 
     /// Encodes an element of the set or dictionary that this encoder stands for.

@@ -1,4 +1,6 @@
-// All unsafe code of the encoder and the decoder. Casts and the bookkeeping of `Array` would take much of their time.
+internal import RaftPlatform
+
+// The unsafe casts and buffers of the coders. Casts and the bookkeeping of `Array` would take much of their time.
 // Nothing here relies on its callers: every type and every index is checked.
 
 /// Returns a value as the type that it has. Unlike `as!`, it costs nothing in generic code.
@@ -12,7 +14,7 @@ package func exactCast<Value, Same>(_ value: Value, as _: Same.Type = Same.self)
 struct UniqueBuffer<Element>: ~Copyable {
     // Invariant: `start` has room for `capacity` elements, and the first `count` are initialized. It is nil only without room.
     private var start: UnsafeMutablePointer<Element>?
-    private var capacity = 0
+    private(set) var capacity = 0
     private(set) var count = 0
 
     deinit { start?.deinitialize(count: count).deallocate() }
@@ -49,6 +51,13 @@ struct UniqueBuffer<Element>: ~Copyable {
         reserve(1)
         (start! + count).initialize(to: element)
         count += 1
+    }
+
+    /// Keeps the capacity.
+    @inline(__always)
+    mutating func removeAll() {
+        start?.deinitialize(count: count)
+        count = 0
     }
 
     @inline(__always)
@@ -118,7 +127,32 @@ extension ArraySlice<UInt8> {
     }
 }
 
+// The standard library compares bytes one by one, and retains an array for each slice of it.
+extension ArraySlice<UInt8> {
+    package func has(_ bytes: [UInt8], at range: Range<Int>) -> Bool {
+        withPart(range) { part in bytes.withUnsafeBufferPointer { part.hasSameBytes(as: $0) } }
+    }
+
+    package func has(utf8 text: String, at range: Range<Int>) -> Bool {
+        var text = text
+        return text.withUTF8 { bytes in withPart(range) { $0.hasSameBytes(as: bytes) } }
+    }
+
+    /// Nil unless the part is UTF-8.
+    package func text(at range: Range<Int>) -> String? {
+        // `init(validating:as:)` is not specialized, and looks up types for each call. That pays only for a long text.
+        let ascii = range.count <= 256 ? asciiText(range) : nil
+        return ascii ?? String(validating: self[range], as: UTF8.self)
+    }
+}
+
 extension UnsafeBufferPointer<UInt8> {
+    package func hasSameBytes(as other: Self) -> Bool {
+        guard count == other.count else { return false }
+        guard let start = baseAddress, let otherStart = other.baseAddress else { return true }
+        return memcmp(start, otherStart, count) == 0
+    }
+
     @inline(__always)
     fileprivate func compare(to other: Self) -> Int {
         for (a, b) in zip(self, other) where a != b { return Int(a) - Int(b) }
