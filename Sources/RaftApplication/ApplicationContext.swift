@@ -9,11 +9,11 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     ///
     /// The node stops if this is read for an entry without a time: see ``hasTime``.
     public private(set) var now: LeaderTime {
-        get {
+        @inline(__always) get {
             misuse?.note("reads the time")
             return time
         }
-        set { time = newValue }
+        @inline(__always) set { time = newValue }
     }
     /// The `Configuration.applicationVersion` that the cluster had when the entry was written. It is the same on every
     /// member and in every replay, so `if context.version >= 2` changes what a command does for new entries only.
@@ -58,6 +58,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     }
 
     /// A timer that set itself for a past time again and again would stay the first one, and no other would fire.
+    @inline(__always)
     var earliestDueTime: LeaderTime { clusterVersion >= .noPastTimers ? time : LeaderTime(nanoseconds: .min) }
 
     /// Sets a timer for `delay` after ``now``.
@@ -91,6 +92,8 @@ public struct ApplicationContext<Machine: Application>: Sendable {
 
     mutating func setBack(to time: LeaderTime) { now = min(now, time) }
 
+    /// Inlined, like all that each command uses: a call would look up the type of the context.
+    @inline(__always)
     mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?) {
         self.entry = entry
         self.caller = caller

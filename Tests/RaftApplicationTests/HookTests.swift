@@ -48,7 +48,7 @@ struct HookTests {
 
     @Test("An output gives the program's value through two wrappers")
     func output() {
-        let output = HostedOutput(content: .output(CodedOutput(7), caller: nil))
+        let output = HostedOutput(CodedOutput(7), caller: nil)
         #expect(output.outputHooks?.programValue as? Int == 7)
     }
 }

@@ -74,24 +74,17 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// - Throws: Any error of `body` or of ``ReplicatedCommand/init(decoding:)``.
     @inlinable
     public func forEachCommand(_ body: (Command, LogID) throws -> Void) throws {
-        var next = 0
-        let isMarked = failure?.beginRun() ?? false
-        defer { if isMarked { failure?.endRun() } }
-        for batch in entries {
-            let bytes = batch.storage
-            for position in 0..<batch.count {
-                guard let (id, payload) = batch.command(at: position, applying, &next) else { continue }
-                if isMarked { failure?.mark(id) }
-                var isDecoded = false
-                do {
-                    let command = try Command(decoding: bytes[payload])
-                    isDecoded = true
-                    try body(command, id)
-                } catch {
-                    failure?.note(id, isDecoded: isDecoded)
-                    throw error
-                }
+        var cursor = CommandCursor(self)
+        defer { cursor.end() }
+        do {
+            while let item = cursor.next() {
+                let command = try Command(decoding: item.bytes)
+                cursor.noteDecoded()
+                try body(command, item.id)
             }
+        } catch {
+            cursor.noteError()
+            throw error
         }
     }
 }

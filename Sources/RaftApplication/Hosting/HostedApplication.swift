@@ -50,14 +50,55 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         var changes = batch.versionChanges[...]
         context.version = batch.applicationVersion
         context.clusterVersion = batch.clusterVersion
-        try batch.forEachCommand { entry, id in
-            while let change = changes.first, change.index < id.index {
-                raiseVersions(changes.removeFirst(), in: batch)
-            }
-            outputs.append(try apply(entry, at: id, noting: batch.notePart))
-        }
+        try applyCommands(of: batch, raising: &changes, into: &outputs)
         for change in changes { raiseVersions(change, in: batch) }
         try context.timers.checkFault()
+    }
+
+    /// This code is not specialized for the program's types, so each call of a generic function looks up the types in it.
+    /// A command of the program therefore goes from its bytes to its output within this loop, without a ``HostedCommand``.
+    private mutating func applyCommands(
+        of batch: CommandBatch<HostedCommand<Machine.Command>>, raising changes: inout ArraySlice<VersionChange>,
+        into outputs: inout [HostedOutput<Machine.Output>]
+    ) throws {
+        outputs.reserveCapacity(batch.maximumCount)
+        var cursor = CommandCursor(batch)
+        defer { cursor.end() }
+        do {
+            while let item = cursor.next() {
+                while let change = changes.first, change.index < item.id.index {
+                    raiseVersions(changes.removeFirst(), in: batch)
+                }
+                guard let front = CommandFront(of: item.bytes, likelyCaller: context.caller) else {
+                    outputs.append(try applyOther(item, of: batch, &cursor))
+                    continue
+                }
+                let command = try Machine.Command(decoding: item.bytes[front.end...])
+                cursor.noteDecoded()
+                outputs.append(try apply(command, at: item.id, front.time, for: front.caller))
+            }
+        } catch {
+            cursor.noteError()
+            throw error
+        }
+    }
+
+    @inline(__always)
+    private mutating func apply(
+        _ command: Machine.Command, at id: LogID, _ time: LeaderTime, for caller: String?
+    ) throws -> HostedOutput<Machine.Output> {
+        context.begin(id, at: time, for: caller)
+        return HostedOutput(try application.apply(command, in: &context), caller: caller)
+    }
+
+    @inline(never)
+    private mutating func applyOther(
+        _ item: CommandCursor.Item, of batch: CommandBatch<HostedCommand<Machine.Command>>,
+        _ cursor: inout CommandCursor
+    ) throws -> HostedOutput<Machine.Output> {
+        let entry = try HostedCommand<Machine.Command>(decoding: item.bytes)
+        cursor.noteDecoded()
+        return try apply(entry, at: item.id) { batch.notePart($0) }
     }
 
     /// A cluster's version never falls, not even in a restore. So each migration runs once.
@@ -81,10 +122,8 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         switch entry.content {
         case .bare(let command):
             context.begin(id, at: context.now, for: nil)
-            return HostedOutput(content: .bare(try context.withoutTime { try application.apply(command, in: &$0) }))
-        case .command(let command, let time, let caller):
-            context.begin(id, at: time, for: caller)
-            return HostedOutput(content: .output(try application.apply(command, in: &context), caller: caller))
+            return HostedOutput(bare: try context.withoutTime { try application.apply(command, in: &$0) })
+        case .command(let command, let time, let caller): return try apply(command, at: id, time, for: caller)
         case .repair(let time, .giveUp(let effectID, let reason?)):
             context.begin(id, at: time, for: nil)
             if let effect = context.effects[effectID] {
@@ -93,25 +132,25 @@ public struct HostedApplication<Machine: Application>: StateMachine {
                 defer { part(nil) }
                 try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
             }
-            return HostedOutput(content: .upkeep)
+            return .upkeep
         case .repair(let time, let repair):
             context.begin(id, at: time, for: nil)
             try context.apply(repair)
             if case .guardedUpkeep(let done, let holds, _) = repair {
                 try keepUp(done: done, holds: holds, noting: part)
             }
-            return HostedOutput(content: .upkeep)
+            return .upkeep
         case .messages(let time, let entry):
             context.begin(id, at: time, for: nil)
             guard let messageApplier else {
                 throw RaftError(.corrupt, "the entry is for actors, and \(Machine.self) has none")
             }
             let acknowledgement = try messageApplier.apply(entry, to: &application, in: &context)
-            return HostedOutput(content: acknowledgement.map { .acknowledgement($0) } ?? .upkeep)
+            return HostedOutput(acknowledgement: acknowledgement)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             try keepUp(done: done, holds: TimerHolds(), noting: part)
-            return HostedOutput(content: .upkeep)
+            return .upkeep
         }
     }
 
@@ -191,18 +230,6 @@ extension HostedCommand {
         case .bare(let command), .command(let command, _, _): command
         case .messages(_, let entry): entry.text
         default: "timers fire and effects end"
-        }
-    }
-}
-
-extension HostedOutput {
-    @_documentation(visibility: internal)
-    public var outputHooks: OutputHooks? { OutputHooks(programValue: programValue) }
-
-    private var programValue: any Sendable {
-        switch content {
-        case .bare(let output), .output(let output, _): output.outputHooks?.programValue ?? output
-        default: ()
         }
     }
 }

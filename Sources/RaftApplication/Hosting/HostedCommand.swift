@@ -43,9 +43,12 @@ enum Envelope {
     static var foreignSession: RaftError { RaftError(.notAuthorized, "the session belongs to another caller") }
 
     static func put(caller: String?, into bytes: inout [UInt8]) {
-        let text = Array((caller ?? "").utf8.prefix(Int(UInt16.max)))
-        bytes.put(UInt16(text.count))
-        bytes += text
+        var text = caller ?? ""
+        text.withUTF8 { utf8 in
+            let count = UInt16(clamping: utf8.count)
+            bytes.put(count)
+            bytes += utf8.extracting(..<Int(count))
+        }
     }
 
     static func caller(from rest: inout ByteReader) throws -> String? {
@@ -130,8 +133,10 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         let time = LeaderTime(nanoseconds: try rest.take(Int64.self))
         switch kind {
         case .command:
-            let caller = try Envelope.caller(from: &rest)
-            content = .command(try Command(decoding: rest.rest), time, caller: caller)
+            guard let front = CommandFront(of: bytes) else {
+                throw RaftError(.corrupt, "entry of an application: its \(bytes.count) bytes end within the caller")
+            }
+            content = .command(try Command(decoding: bytes[front.end...]), time, caller: front.caller)
         case .repair: content = .repair(time, try AgendaRepair(decoding: rest.rest))
         case .messages: content = .messages(time, try DeliveryEntry(decoding: rest.rest))
         case .upkeep:
@@ -140,49 +145,6 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
                 done.append(EffectID(index: LogIndex(try rest.take(UInt64.self)), number: try rest.take(UInt32.self)))
             }
             content = .upkeep(time, done: done)
-        }
-    }
-}
-
-/// The result of an entry of a ``HostedApplication``.
-public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
-    enum Content {
-        case bare(Output)
-        /// With its caller, because a session returns a stored reply to whoever knows its numbers.
-        case output(Output, caller: String?)
-        case upkeep
-        /// Never stored or forwarded.
-        case acknowledgement(Acknowledgement)
-    }
-
-    let content: Content
-
-    init(content: Content) { self.content = content }
-
-    func output(for caller: String?) throws(RaftError) -> Output {
-        switch content {
-        case .bare(let output), .output(let output, caller): return output
-        case .output, .upkeep, .acknowledgement: throw Envelope.foreignSession
-        }
-    }
-
-    public func encode(into bytes: inout [UInt8]) {
-        switch content {
-        case .bare(let output): output.encode(into: &bytes)
-        case .output(let output, let caller):
-            Envelope.beginOutput(for: caller, in: &bytes)
-            output.encode(into: &bytes)
-        case .upkeep, .acknowledgement: Envelope.begin(.upkeep, in: &bytes)
-        }
-    }
-
-    public init(decoding bytes: ArraySlice<UInt8>) throws {
-        switch try Envelope.open(bytes) {
-        case nil: content = .bare(try Output(decoding: bytes))
-        case (.upkeep, _)?, (.repair, _)?, (.messages, _)?: content = .upkeep
-        case (.command, var rest)?:
-            let caller = try Envelope.caller(from: &rest)
-            content = .output(try Output(decoding: rest.rest), caller: caller)
         }
     }
 }
