@@ -1,4 +1,5 @@
 internal import Raft
+internal import Synchronization
 
 /// The types of a service by their stored names.
 ///
@@ -37,16 +38,19 @@ final class ActorCatalog: Sendable {
     let fault: RaftError?
     private let service: any ActorService.Type
     private let named: [String: Kind]
+    /// See ``ActorGroup/actorHooks``.
+    let hooks = AtomicLazyReference<AnyKeptHooks>()
 
-    /// Most programs have one.
-    private static let all = Locked<[ActorCatalog]>([])
+    // All catalogs form a list that only grows, so the threads that decode messages share no lock. Most programs have one.
+    private static let first = AtomicLazyReference<ActorCatalog>()
+    private let next = AtomicLazyReference<ActorCatalog>()
 
     static func of(_ service: any ActorService.Type) -> ActorCatalog {
-        if let known = all.withLock({ $0.first { $0.service == service } }) { return known }
-        // Outside the lock, because it runs the program's code. If two threads get here, later calls find the first one's.
-        let made = ActorCatalog(service)
-        all.withLock { $0.append(made) }
-        return made
+        var catalog = first.load() ?? first.storeIfNil(ActorCatalog(service))
+        while catalog.service != service {
+            catalog = catalog.next.load() ?? catalog.next.storeIfNil(ActorCatalog(service))
+        }
+        return catalog
     }
 
     private init<Service: ActorService>(_: Service.Type) {

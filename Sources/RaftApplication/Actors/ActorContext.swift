@@ -24,17 +24,22 @@ public struct ActorContext<Target: ReplicatedActor> {
     // The group's context has the service in its type, which an actor does not know. So changes are collected here.
     var earliestDueTime = LeaderTime(nanoseconds: .min)
     var earlierDueTime: ((Target.Timer) -> LeaderTime?)?
-    private(set) var timers: [(timer: Target.Timer, due: LeaderTime?)] = []
-    private(set) var effects: [Target.Effect] = []
-    /// Each with the reason why it cannot be sent, if there is one.
-    private(set) var messages: [(message: AddressedMessage, fault: String?)] = []
+    /// Nil until there is one, because even an empty array would look up its type.
+    private(set) var requests: ActorRequests<Target>?
     var earlierMessages: RouteBacklogs?
     /// Set by the default of ``ReplicatedActor/undelivered(_:in:)``.
     var ignoresUndelivered = false
     private(set) var isRemoved = false
     private(set) var isRefused = false
-    /// Whether there are timers, effects or messages. Asking the arrays would look up their types.
-    private(set) var hasRequests = false
+
+    @inline(__always)
+    init() {}
+
+    private mutating func changeRequests(_ body: (inout ActorRequests<Target>) -> Void) {
+        var all = requests.take() ?? ActorRequests()
+        body(&all)
+        requests = all
+    }
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
     ///
@@ -50,21 +55,19 @@ public struct ActorContext<Target: ReplicatedActor> {
     public mutating func cancelTimer(_ timer: Target.Timer) { change(timer, to: nil) }
 
     private mutating func change(_ timer: Target.Timer, to due: LeaderTime?) {
-        timers.append((timer, due))
-        hasRequests = true
+        changeRequests { $0.timers.append(.init(timer: timer, due: due)) }
     }
 
     /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
     public func dueTime(of timer: Target.Timer) -> LeaderTime? {
-        if let change = timers.last(where: { $0.timer == timer }) { return change.due }
+        if let change = requests?.timers.last(where: { $0.timer == timer }) { return change.due }
         return earlierDueTime?(timer)
     }
 
     /// Asks for work outside the actor. The host that leads its group does it at least once.
     public mutating func request(_ effect: Target.Effect) {
-        effects.append(effect)
+        changeRequests { $0.effects.append(effect) }
         pendingEffectCount += 1
-        hasRequests = true
     }
 
     /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to
@@ -99,8 +102,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     }
 
     private mutating func add(_ message: AddressedMessage, fault: String?) {
-        messages.append((message, fault))
-        hasRequests = true
+        changeRequests { $0.messages.append(OutgoingMessage(message: message, fault: fault)) }
     }
 
     /// Removes the actor after this message or timer. The next message creates it anew.

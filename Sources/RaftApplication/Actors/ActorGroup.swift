@@ -44,7 +44,7 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
     public func open(logEnd: LogID) throws { try Service.validate() }
 
     public mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output {
-        if !context.keys.isEmpty { context.keys.forget(through: context.stamp.time) }
+        if !context.keys.isEmpty { context.keys.forget(through: context.now) }
         if let key = command.key { return try apply(command, once: key, in: &context) }
         return Output(
             try tables[command.kind.position].apply(

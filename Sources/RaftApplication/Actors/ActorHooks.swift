@@ -1,3 +1,5 @@
+internal import Synchronization
+
 /// What a node needs of an application that holds actors.
 ///
 /// As in `MachineHooks`, no part has a default, and a program cannot create this value.
@@ -38,9 +40,26 @@ struct ActorValue {
     var address: ActorAddress { ActorAddress(kind: kind, id: id) }
 }
 
+/// Holds the hooks of a service in its catalog, which does not know their type.
+class AnyKeptHooks: @unchecked Sendable {
+    // @unchecked: its only subclass never changes.
+}
+
 extension ActorGroup {
+    private final class KeptHooks: AnyKeptHooks, @unchecked Sendable {
+        // @unchecked: as its superclass.
+        let hooks = ActorGroup.makeHooks()
+    }
+
     @_documentation(visibility: internal)
     public static var actorHooks: ActorHooks<Self>? {
+        // Each timer and each effect asks for them, and each closure in them takes an allocation.
+        let catalog = ActorCatalog.of(Service.self)
+        let kept = catalog.hooks.load() ?? catalog.hooks.storeIfNil(KeptHooks())
+        return (kept as! KeptHooks).hooks
+    }
+
+    private static func makeHooks() -> ActorHooks<Self> {
         ActorHooks(
             kinds: { Service.actors },
             timer: { ActorValue(kind: $0.kind, id: $0.id.text, value: $0.value) },

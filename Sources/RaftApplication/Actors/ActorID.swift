@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCodable
 
 /// An id that is compared as bytes. Equal strings can have different bytes, and so belong to different groups.
 struct ActorID: Hashable, Comparable, Codable {
@@ -15,7 +16,7 @@ struct ActorID: Hashable, Comparable, Codable {
         }
     }
 
-    static func == (a: ActorID, b: ActorID) -> Bool { withBytes(a, b) { $0.count == $1.count && $0.elementsEqual($1) } }
+    static func == (a: ActorID, b: ActorID) -> Bool { withBytes(a, b) { $0.hasSameBytes(as: $1) } }
     static func < (a: ActorID, b: ActorID) -> Bool { withBytes(a, b) { $0.lexicographicallyPrecedes($1) } }
 
     /// The first 16 bytes, filled up with zeros. Ids with different prefixes have the order of these.

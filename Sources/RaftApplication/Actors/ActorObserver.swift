@@ -44,10 +44,11 @@ package struct ActorOutcome: Encodable {
         actor = Target.name(of: ActorID(context.id))
         self.cause = cause
         if !context.isRemoved { self.state = state }
-        timers = context.timers.map { Timer(timer: Value(value: $0.timer), due: $0.due?.nanoseconds) }
-        effects = context.effects.map { Value(value: $0) }
+        let requests = context.requests ?? ActorRequests()
+        timers = requests.timers.map { Timer(timer: Value(value: $0.timer), due: $0.due?.nanoseconds) }
+        effects = requests.effects.map { Value(value: $0) }
         if case .value(let value)? = reply { self.reply = Value(value: value) }
-        for message in context.messages.map({ $0.message }) {
+        for message in requests.messages.map({ $0.message }) {
             // Equal messages can have different bytes.
             guard let handler = try? catalog.kind(named: message.receiver.kind).handler(named: message.name),
                 let value: any ActorMessage = try? CodedValue.command(handler.type, from: message.body)

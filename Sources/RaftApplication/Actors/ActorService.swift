@@ -55,5 +55,12 @@ extension ActorService {
 
 /// Stored data depends on this function; another one needs other names for the groups.
 func groupOfActor(_ kind: String, _ id: String, among groupCount: Int) -> Int {
-    Int(StableHash.mix(StableHash.fnv(kind.utf8), StableHash.fnv(id.utf8)) % UInt64(groupCount))
+    Int(hashOfActor(kind, id) % UInt64(groupCount))
+}
+
+func hashOfActor(_ kind: String, _ id: String) -> UInt64 {
+    // Several times faster than iterating over `utf8`.
+    var kind = kind
+    var id = id
+    return StableHash.mix(kind.withUTF8 { StableHash.fnv($0) }, id.withUTF8 { StableHash.fnv($0) })
 }

@@ -55,11 +55,17 @@ extension ActorTable {
     ) throws -> Reply {
         let cell: Cell<Target> = try cellToChange(of: id, birth: outer.entry.index.rawValue)
         var context = ActorContext<Target>()
-        (context.id, context.entry, context.now, context.version) = (id.text, outer.entry, outer.now, outer.version)
-        (context.caller, context.random, context.pendingEffectCount) = (outer.caller, outer.random, outer.effects.count)
+        context.id = id.text
+        context.entry = outer.entry
+        context.now = outer.now
+        context.version = outer.version
+        context.caller = outer.caller
+        context.sender = outer.sender
+        context.isNew = cell.birth == outer.entry.index.rawValue
+        context.random = outer.random
+        context.pendingEffectCount = outer.effects.count
         context.earliestDueTime = outer.earliestDueTime
-        if outer.timers.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
-        (context.sender, context.isNew) = (outer.sender, cell.birth == outer.entry.index.rawValue)
+        if outer.timers.queue.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
         if outer.messageStore.waitingCount > 0 {
             context.earlierMessages = RouteBacklogs(outer.messageStore, groupCount: Service.groupCount)
         }
@@ -69,7 +75,9 @@ extension ActorTable {
         context.earlierMessages = nil
         outer.random = context.random
         if observer != nil { report(cause(), of: Service.self, cell.state, reply, context) }
-        if context.hasRequests { Self.passRequests(of: context, to: &outer, id, birth: cell.birth) }
+        if let requests = context.requests {
+            Self.pass(requests, to: &outer, id, birth: cell.birth, isRemoved: context.isRemoved)
+        }
         if context.isRefused { outer.isMessageRefused = true }
         if context.isRemoved { remove(id) }
         return reply
@@ -95,19 +103,21 @@ extension ActorTable {
     }
 
     @inline(never)
-    private static func passRequests<Service, Target>(
-        of context: ActorContext<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64
+    private static func pass<Service, Target>(
+        _ requests: ActorRequests<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64,
+        isRemoved: Bool
     ) {
-        for (timer, due) in context.timers {
-            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: timer)
-            if let due, !context.isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
+        for change in requests.timers {
+            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: change.timer)
+            if let due = change.due, !isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
         }
-        for effect in context.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
+        for effect in requests.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
         let (stamp, version) = (outer.stamp, outer.version)
-        for (message, fault) in context.messages {
-            let receiver = fault == nil ? message.receiver : message.sender
+        for outgoing in requests.messages {
+            let message = outgoing.message
+            let receiver = outgoing.fault == nil ? message.receiver : message.sender
             let route = MessageRoute(from: message.sender, to: receiver, groupCount: Service.groupCount)
-            if let fault {
+            if let fault = outgoing.fault {
                 outer.messageStore.sendBack(message, because: fault, on: route, in: stamp)
             } else {
                 outer.messageStore.send(message, on: route, in: stamp, version: version)

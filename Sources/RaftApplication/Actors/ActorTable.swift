@@ -22,11 +22,23 @@ struct ActorTable: Sendable {
             self.birth = birth
             self.changeCount = Atomic(changeCount)
         }
+
+        /// Only ``Cell`` overrides it.
+        fileprivate var stateType: Any.Type { Never.self }
+
+        /// Checks what `as!` checks, without looking up the type of the cell.
+        @inline(__always)
+        fileprivate final func holding<Target: ReplicatedActor>(_: Target.Type) -> Cell<Target> {
+            precondition(stateType == Target.self)
+            return unsafeDowncast(self, to: Cell<Target>.self)
+        }
     }
 
     final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
         // @unchecked: as its superclass.
         var state: Target
+
+        fileprivate override var stateType: Any.Type { Target.self }
 
         init(_ state: Target, birth: UInt64, changeCount: UInt8 = 0) {
             self.state = state
@@ -61,7 +73,7 @@ struct ActorTable: Sendable {
         try cell(of: id, as: Target.self, keeps: true).map(Self.state)
     }
 
-    static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { (cell as! Cell<Target>).state }
+    static func state<Target: ReplicatedActor>(in cell: AnyCell) -> Target { cell.holding(Target.self).state }
 
     func birth(of id: ActorID) -> UInt64? {
         let (cell, saved) = places(of: id)
@@ -154,7 +166,7 @@ struct ActorTable: Sendable {
         let cell = try unsharedCell(of: id) ?? addCell(Target.self, id, birth: birth)
         let count = cell.changeCount.load(ordering: .relaxed)
         cell.changeCount.store(min(count + 1, AnyCell.busyCount), ordering: .relaxed)
-        return cell as! Cell<Target>
+        return cell.holding(Target.self)
     }
 
     mutating func remove(_ id: ActorID) {

@@ -1,10 +1,8 @@
-internal import Raft
-
 /// A part of a state that callers wait for: one actor. It is a hash, so a waiter is now and then asked in vain.
 package struct Topic: Hashable, Sendable {
     let hash: UInt64
 
-    init(kind: String, id: String) { hash = StableHash.mix(StableHash.fnv(kind.utf8), StableHash.fnv(id.utf8)) }
+    init(kind: String, id: String) { hash = hashOfActor(kind, id) }
 }
 
 /// A query whose answer depends on one topic alone.

@@ -4,7 +4,10 @@ extension ClientRules {
         self.init()
         allowActors()
         refusalOfGroup = { layout.refusal(of: $0) }
-        check = { group, command in layout.index(of: group).flatMap(command.misrouting) }
+        check = { group, command in
+            guard let index = layout.index(of: group) else { return nil }
+            return command.misrouting(to: index)
+        }
     }
 
     /// For nodes that run a single `ActorGroup`: accepts the messages and queries that the service allows.
