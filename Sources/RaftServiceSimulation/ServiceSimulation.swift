@@ -55,6 +55,7 @@ package struct ServiceSimulation {
             let all =
                 ofMessages + ofMistakes + [
                     ProgramTrap.self, ProgramTrap.self, BrokenLinks.self, Disorder.self, LastingDefects.self,
+                    BrokenBatches.self,
                 ]
             return (0..<4).map { _ in world.pick(all) } + last
         }

@@ -10,4 +10,10 @@ struct ServiceSimulationTests {
     func restore() throws {
         #expect(try ServiceSimulation(seed: 0).run([Restore.self]).acknowledged > 0)
     }
+
+    @Test("Batches that are split, repeated and cut by elections apply each message once")
+    func batches() throws {
+        // The episode counts these cases, and throws if it misses one.
+        #expect(try ServiceSimulation(seed: 0).run([BrokenBatches.self]).acknowledged > 0)
+    }
 }

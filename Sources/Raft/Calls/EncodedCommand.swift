@@ -2,7 +2,7 @@
 package struct EncodedCommand: Sendable {
     /// Written before ``bytes``.
     package var envelope: [UInt8] = []
-    package let bytes: [UInt8]
+    package let bytes: ArraySlice<UInt8>
     package var requiredVersion: UInt32
     package var requiredFeature: CommandFeature?
     package let session: SessionRequest?
@@ -12,7 +12,22 @@ package struct EncodedCommand: Sendable {
     package var trace: TraceContext?
 
     package init(_ bytes: [UInt8], requiredVersion: UInt32, session: SessionRequest?) {
-        (self.bytes, self.requiredVersion, self.session) = (bytes, requiredVersion, session)
+        self.init(slice: bytes[...], requiredVersion: requiredVersion, session: session)
+    }
+
+    package init(slice bytes: ArraySlice<UInt8>, requiredVersion: UInt32, session: SessionRequest?) {
+        self.bytes = bytes
+        self.requiredVersion = requiredVersion
+        self.session = session
+    }
+
+    var kind: EntryKind { session == nil ? .command : .sessionCommand }
+    var payloadBytes: Int { (session == nil ? 0 : SessionRequest.headerSize) + envelope.count + bytes.count }
+
+    func appendPayload(to payload: inout [UInt8]) {
+        session?.encode(into: &payload)
+        payload += envelope
+        payload += bytes
     }
 }
 
@@ -20,7 +35,7 @@ package struct EncodedCommand: Sendable {
 package enum EncodedReply: Sendable {
     /// The output as a session has stored it, or as the leader has sent it.
     case stored(ArraySlice<UInt8>)
-    /// Encodes the output. That runs the program's code, so the caller chooses the thread.
-    case unencoded(@Sendable () -> Result<[UInt8], RaftError>)
-    case failure(RaftError)
+    case unencoded(UnencodedOutput)
+    /// Indirect, because an error is several times as large as the other cases.
+    indirect case failure(RaftError)
 }

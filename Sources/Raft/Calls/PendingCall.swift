@@ -33,7 +33,16 @@ class PendingCall: @unchecked Sendable {
     func failed(_ error: RaftError) {}
 
     /// Offers the output as its session has stored it. Returns false if the caller needs the value.
-    func succeed(stored bytes: [UInt8]) -> Bool { false }
+    func succeed(stored bytes: ArraySlice<UInt8>, ofEntry index: LogIndex) -> Bool { false }
+
+    /// Tells a ``BatchCall`` the index of its first entry.
+    func noteAppended(at first: LogIndex) {}
+
+    /// The call through which one command of a ``BatchCall`` ends without the others. Other calls return themselves.
+    func part(at position: Int) -> PendingCall { self }
+
+    /// Like ``part(at:)``, for a command that is in the log.
+    func part(ofEntry index: LogIndex) -> PendingCall { self }
 
     /// Called on the last call of a run that the Applier has answered. A group may have more commands in the next run.
     func endRun() {}
@@ -46,7 +55,9 @@ class TypedCall<Value: Sendable>: PendingCall, @unchecked Sendable {
     func succeed(_ value: Value) {}
 
     /// Delivers as many consecutive values as the call waits for, and returns their number: at least 1.
-    func succeed(from values: [Value], at position: Int, maximumCount: Int) -> Int {
+    ///
+    /// - Parameter index: the entry that has produced the value at `position`.
+    func succeed(from values: [Value], at position: Int, ofEntry index: LogIndex, maximumCount: Int) -> Int {
         succeed(values[position])
         return 1
     }
@@ -92,26 +103,4 @@ class PendingValue<Value: Sendable>: TypedCall<Value>, @unchecked Sendable {
 final class PendingCompletion: PendingValue<Void>, @unchecked Sendable {
     // @unchecked: see the superclass.
     func succeed() { succeed(()) }
-}
-
-/// A command to be appended to the log, with its caller.
-struct Proposal: Sendable {
-    var kind = EntryKind.command
-    var payload: [UInt8]
-    /// The only term in which to append it; nil accepts any.
-    var term: Term?
-    /// The type depends on the kind of entry: `PendingOutput` for commands, `PendingSessionCall` for `.session`,
-    /// `PendingBarrier` for `.blank`.
-    var call: PendingCall
-    /// How to forward the command to the leader. Nil if it must not be forwarded, for example because another member
-    /// has forwarded it already.
-    var forward: ForwardCall?
-    /// Several commands, in place of `payload`. `call` is then their `TypedGroup.Call`.
-    var group: CommandGroup?
-
-    /// Whether it holds a ``TrapNote``.
-    var isNote: Bool { kind == .blank && !payload.isEmpty }
-    var entryCount: Int { group?.count ?? 1 }
-    /// The size of its entries in the log.
-    var byteCount: Int { (group?.payloadBytes ?? payload.count) + entryCount * EntryFormat.headerSize }
 }

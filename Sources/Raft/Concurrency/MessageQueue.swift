@@ -12,7 +12,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         var lastGroup: Unmanaged<CommandGroup>?
         /// The number of commands in `heldBack`.
         var heldBackCount = 0
-        /// How many commands wait in the groups of `messages`, apart from the first of each.
+        /// How many commands wait in the groups and batches of `messages`, apart from the first of each.
         var joinedCount = 0
         var isClosed = false
         /// Whether the owner has been woken for `messages`.
@@ -80,15 +80,22 @@ public final class MessageQueue<Message: Sendable>: Sendable {
 
     /// Adds as many of the messages as there is room for, so that the actor gets them together.
     ///
+    /// - Parameter weight: how much a message counts towards the limit.
     /// - Returns: their number, and why the others were not added.
-    func offer(all messages: [Message]) -> (count: Int, rest: Offer) {
+    func offer(all messages: [Message], weight: (Message) -> Int) -> (count: Int, rest: Offer) {
         let (count, rest, sleeper) = contents.withLock { contents -> (Int, Offer, (any Activated)?) in
             guard !contents.isClosed else { return (0, .closed, nil) }
-            let count = min(messages.count, max(maximumCount - contents.count, 0))
+            var count = 0
+            var total = 0
+            while count < messages.count, total + weight(messages[count]) <= maximumCount - contents.count {
+                total += weight(messages[count])
+                count += 1
+            }
             guard count > 0 else { return (0, .full, nil) }
             contents.flush()
             contents.lastGroup = nil
             contents.messages += messages[..<count]
+            contents.joinedCount += total - count
             return (count, .full, contents.wake())
         }
         if let sleeper { loop.post(sleeper) }

@@ -21,6 +21,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let deadlines: Deadlines
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
+    let batchCallType = BatchCall<Machine.Output>.self
     let groupType = TypedGroup<Machine.Output>.self
     let groupCallType = TypedGroup<Machine.Output>.Call.self
     let groupLimits: CommandGroup.Limits

@@ -28,6 +28,11 @@ final class AppliedSessions<Machine: StateMachine> {
     private var origin = Origin(index: 0, isStart: true)
     private var silences: [SessionID: SessionSilence] = [:]
     private var budget: SharedReplyBudget
+    // These are kept between runs to save allocations.
+    private var encoded: [UInt8] = []
+    private var buffer = ReplyBuffer()
+    private var permission: DataForm.Permission?
+    private var versionOfPermission: ClusterVersion?
 
     /// Nil if the state machine has no sessions.
     private let codec: OutputCodec<Machine.Output>?
@@ -86,7 +91,7 @@ final class AppliedSessions<Machine: StateMachine> {
     /// Applies a run that contains entries of sessions. Both versions are those before the run.
     func apply(
         _ entries: [EntryBatch], to machine: inout Machine, into outputs: inout [Machine.Output],
-        applicationVersion: UInt32, clusterVersion: ClusterVersion
+        applicationVersion: UInt32, clusterVersion: ClusterVersion, hasCallers: Bool
     ) throws -> SessionRun {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         table.keepsChanges = Machine.sessions == .kept
@@ -94,17 +99,18 @@ final class AppliedSessions<Machine: StateMachine> {
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
+        if hasCallers || hooks != nil { run.replies = Array(repeating: nil, count: batch.maximumCount) }
         // A state machine may ask for the changes several times, or never. The replies are stored exactly once.
         var changes: [SessionRecord]?
         try machine.apply(batch, into: &outputs) { outputs in
             if changes == nil {
-                run.replies = record(run.steps, outputs, in: clusterVersion)
+                record(outputs, of: &run, in: clusterVersion)
                 changes = table.takeChanges()
             }
             return changes ?? []
         }
         if changes == nil {
-            run.replies = record(run.steps, outputs, in: clusterVersion)
+            record(outputs, of: &run, in: clusterVersion)
             _ = table.takeChanges()
         }
         observe(run)
@@ -114,34 +120,44 @@ final class AppliedSessions<Machine: StateMachine> {
     /// Runs code that encodes outputs, in the form that every member can read in this version.
     private func inForm(of version: ClusterVersion, _ body: () -> Void) {
         guard let dataForm else { return body() }
-        dataForm.using({ version }, body)
+        if versionOfPermission != version {
+            permission = dataForm.permission { version }
+            versionOfPermission = version
+        }
+        DataForm.$allowsBytes.withValue(permission, operation: body)
     }
 
-    /// Stores the replies, and returns them by position.
-    private func record(
-        _ steps: [SessionRun.Step], _ outputs: [Machine.Output], in version: ClusterVersion
-    ) -> [[UInt8]?] {
-        guard let codec else { return [] }
+    /// Stores the replies in the table, and in the run if that has room for them.
+    private func record(_ outputs: [Machine.Output], of run: inout SessionRun, in version: ClusterVersion) {
+        guard let append = codec?.append else { return }
         defer { failedCommand.mark(.zero) }
-        var replies = [[UInt8]?](repeating: nil, count: outputs.count)
+        let outputCount = outputs.count
+        // Local, because each access to a property is checked at run time.
+        var encoded = exchange(&self.encoded, with: [])
+        var buffer = exchange(&self.buffer, with: ReplyBuffer())
         inForm(of: version) {
-            // A reply is allocated once, instead of growing with each of its parts.
-            var encoded: [UInt8] = []
-            encoded.reserveCapacity(128)
-            for step in steps {
-                guard let request = step.request, case .applied(let place) = step.outcome, place < replies.count else {
+            for step in run.steps {
+                guard let request = step.request, case .applied(let place) = step.outcome, place < outputCount else {
                     continue
                 }
                 failedCommand.mark(step.id)
                 encoded.removeAll(keepingCapacity: true)
-                codec.append(outputs[place], &encoded)
-                let reply = encoded.withUnsafeBytes { [UInt8]($0) }
-                replies[place] = reply
-                let dropped = table.record(reply, of: request.sequence, in: request.session)
-                if dropped > 0 { hooks?.reached(.sessionReplyDropped) }
+                append(outputs[place], &encoded)
+                if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
+                buffer.append(encoded, to: request, output: place)
             }
         }
-        return replies
+        store(&buffer, &run.replies)
+        self.buffer = buffer
+        if encoded.capacity <= ReplyBuffer.maximumBytes { self.encoded = encoded }
+    }
+
+    private func store(_ buffer: inout ReplyBuffer, _ replies: inout [ArraySlice<UInt8>?]) {
+        buffer.drain { reply, bytes in
+            if reply.output < replies.count { replies[reply.output] = bytes }
+            let dropped = table.record(bytes, of: reply.request.sequence, in: reply.request.session)
+            if dropped > 0 { hooks?.reached(.sessionReplyDropped) }
+        }
     }
 
     // MARK: Answering
@@ -151,33 +167,36 @@ final class AppliedSessions<Machine: StateMachine> {
         _ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch], _ run: SessionRun,
         outputs: [Machine.Output]
     ) {
-        var waiting = calls[...]
-        var steps = run.steps[...]
+        var nextCall = 0
+        var nextStep = 0
         var position = 0
         for batch in entries {
             for at in 0..<batch.count {
-                guard let next = waiting.first else { return }
-                let isAwaited = next.index == batch.firstIndex.advanced(by: at)
+                guard nextCall < calls.count else { return }
+                let (index, call) = calls[nextCall]
+                let isAwaited = index == batch.firstIndex.advanced(by: at)
                 switch batch.kind(at: at) {
                 case .configuration: continue
                 case .blank:
-                    if isAwaited { unsafeDowncast(next.call, to: PendingBarrier.self).succeed(next.index) }
+                    if isAwaited { unsafeDowncast(call, to: PendingBarrier.self).succeed(index) }
                 case .command:
-                    if isAwaited { settle(next.call, output: position, of: outputs) }
+                    if isAwaited { settle(call, at: index, output: position, of: outputs) }
                     position += 1
                 case .sessionCommand, .session:
-                    guard let step = steps.popFirst() else { return }
-                    if isAwaited { settle(next.call, step, run.replies, outputs) }
+                    let step = run.steps[nextStep]
+                    nextStep += 1
+                    if isAwaited { settle(call, step, run.replies, outputs) }
                     if case .applied = step.outcome { position += 1 }
                 }
-                if isAwaited { waiting.removeFirst() }
+                if isAwaited { nextCall += 1 }
             }
         }
     }
 
-    private func settle(_ call: PendingCall, output place: Int, of outputs: [Machine.Output]) {
+    private func settle(_ call: PendingCall, at index: LogIndex, output place: Int, of outputs: [Machine.Output]) {
         guard place < outputs.count else { return call.fail(.stoppedBeforeApplying) }
-        unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(outputs[place])
+        _ = unsafeDowncast(call, to: TypedCall<Machine.Output>.self)
+            .succeed(from: outputs, at: place, ofEntry: index, maximumCount: 1)
     }
 
     /// Answers the caller of an entry that registers, keeps alive or ends a session.
@@ -193,29 +212,30 @@ final class AppliedSessions<Machine: StateMachine> {
     }
 
     private func settle(
-        _ call: PendingCall, _ step: SessionRun.Step, _ replies: [[UInt8]?], _ outputs: [Machine.Output]
+        _ call: PendingCall, _ step: SessionRun.Step, _ replies: [ArraySlice<UInt8>?], _ outputs: [Machine.Output]
     ) {
         guard let request = step.request else {
             return settle(operation: unsafeDowncast(call, to: PendingSessionCall.self), step)
         }
+        let index = step.id.index
         switch step.outcome {
         case .applied(let place), .repeated(_, .pending, .some(let place)):
-            if place < replies.count, let bytes = replies[place], call.succeed(stored: bytes) { return }
-            settle(call, output: place, of: outputs)
+            if place < replies.count, let bytes = replies[place], call.succeed(stored: bytes, ofEntry: index) { return }
+            settle(call, at: index, output: place, of: outputs)
         case .repeated(_, .kept(let bytes), _):
-            if call.succeed(stored: bytes) { return }
+            if call.succeed(stored: bytes, ofEntry: index) { return }
             guard let codec else { return call.fail(.stoppedBeforeApplying) }
             do {
-                unsafeDowncast(call, to: TypedCall<Machine.Output>.self).succeed(try codec.decode(bytes))
+                settle(call, at: index, output: 0, of: [try codec.decode(Array(bytes))])
             } catch {
-                call.fail(
+                call.part(ofEntry: index).fail(
                     RaftError(
                         .corrupt,
                         "the stored reply to command \(request.sequence) of session \(request.session) cannot be decoded: \(error)",
                         outcome: .unknown))
             }
-        case .repeated(let id, _, _): call.fail(SessionRefusal.dropped(id).error(request))
-        case .refused(let refusal): call.fail(refusal.error(request))
+        case .repeated(let id, _, _): call.part(ofEntry: index).fail(SessionRefusal.dropped(id).error(request))
+        case .refused(let refusal): call.part(ofEntry: index).fail(refusal.error(request))
         case .done: call.fail(.stoppedBeforeApplying)
         }
     }
@@ -255,28 +275,22 @@ final class AppliedSessions<Machine: StateMachine> {
 
     // MARK: Counts and simulation hooks
 
-    private func publish() {
-        published.owners.withLock { [current = table.owners] in $0 = current }
-        published.counts.withLock { [table] counts in
+    /// - Parameter run: nil if the whole table is new.
+    private func publish(after run: SessionRun? = nil) {
+        if run?.hasOperations ?? true { published.owners.withLock { [current = table.owners] in $0 = current } }
+        published.counts.withLock { counts in
             counts.sessions = table.count
             counts.replies = table.replyCount
             counts.replyBytes = table.replyBytes
+            guard let run else { return }
+            counts.repeated += run.repeatedCount
+            counts.refused += run.refusedCount
+            counts.expired += run.expired.count + run.displacedCount
         }
     }
 
     private func observe(_ run: SessionRun) {
-        publish()
-        var repeated = 0
-        var refused = 0
-        for step in run.steps {
-            if case .repeated = step.outcome { repeated += 1 }
-            if case .refused = step.outcome { refused += 1 }
-        }
-        published.counts.withLock { [expired = run.expired.count + run.displacedCount] counts in
-            counts.repeated += repeated
-            counts.refused += refused
-            counts.expired += expired
-        }
+        publish(after: run)
         guard let hooks else { return }
         if !run.expired.isEmpty { hooks.reached(.sessionExpired) }
         if run.displacedCount > 0 { hooks.reached(.sessionMadeRoom) }
@@ -289,13 +303,13 @@ final class AppliedSessions<Machine: StateMachine> {
         }
     }
 
-    private func notify(_ hooks: any SimulationHooks, _ step: SessionRun.Step, _ replies: [[UInt8]?]) {
+    private func notify(_ hooks: any SimulationHooks, _ step: SessionRun.Step, _ replies: [ArraySlice<UInt8>?]) {
         guard let request = step.request, codec != nil else { return }
         var event = SessionEvent(request: request, id: step.id, outcome: .refused, reply: nil)
         switch step.outcome {
         case .applied(let place):
             event.outcome = .applied
-            if place < replies.count { event.reply = replies[place] }
+            if place < replies.count { event.reply = replies[place].map(Array.init) }
         case .repeated(let first, let reply, let place):
             event.outcome = .repeated
             hooks.reached(.retryRepeated)
@@ -303,9 +317,9 @@ final class AppliedSessions<Machine: StateMachine> {
             if first.index <= origin.index {
                 hooks.reached(origin.isStart ? .retryAfterRestore : .retryAfterSnapshot)
             }
-            if case .kept(let bytes) = reply { event.reply = bytes }
+            if case .kept(let bytes) = reply { event.reply = Array(bytes) }
             if let place, place < replies.count {
-                event.reply = replies[place]
+                event.reply = replies[place].map(Array.init)
                 hooks.reached(.retryInSameRun)
             }
         case .refused(.acknowledged): hooks.reached(.retryAcknowledged)

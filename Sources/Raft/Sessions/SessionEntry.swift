@@ -109,10 +109,16 @@ extension SessionRequest {
 
     /// - Throws: ``RaftError/Code/corrupt`` if there are fewer bytes than a header has.
     init(decoding payload: ArraySlice<UInt8>) throws(RaftError) {
-        var rest = ByteReader(payload, of: "session command")
-        self.init(
-            session: SessionID(try rest.take(UInt64.self)), sequence: try rest.take(UInt64.self),
-            lowestUnanswered: try rest.take(UInt64.self))
+        guard payload.count >= Self.headerSize else {
+            throw ByteReader(payload, of: "session command").tooShort(Self.headerSize)
+        }
+        self = payload.withUnsafeBytes { header in
+            func number(at offset: Int) -> UInt64 {
+                UInt64(littleEndian: header.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+            }
+            return SessionRequest(
+                session: SessionID(number(at: 0)), sequence: number(at: 8), lowestUnanswered: number(at: 16))
+        }
     }
 }
 

@@ -25,22 +25,23 @@ struct SessionRun: Sendable {
     private(set) var expired: [(session: SessionID, unheardSince: LogIndex, by: LogID)] = []
     /// The number of sessions that ended to make room for others.
     private(set) var displacedCount = 0
-    /// The encoded outputs by position, once the run is applied; nil for commands without a session.
-    var replies: [[UInt8]?] = []
-    private var outputCount = 0
-
+    private(set) var repeatedCount = 0
+    private(set) var refusedCount = 0
+    /// Whether sessions may have begun or ended.
+    private(set) var hasOperations = false
     /// The entries that the state machine must apply.
-    var applying: [LogIndex] {
-        var indexes: [LogIndex] = []
-        indexes.reserveCapacity(steps.count)
-        for step in steps { if case .applied = step.outcome { indexes.append(step.id.index) } }
-        return indexes
-    }
+    private(set) var applying: [LogIndex] = []
+    /// The encoded outputs by position, once the run is applied; nil for commands without a session. Empty if nobody
+    /// needs them.
+    var replies: [ArraySlice<UInt8>?] = []
+    private var outputCount = 0
 
     /// - Parameter isSupported: Whether the state machine supports sessions. If not, every entry is refused.
     /// - Throws: ``RaftError/Code/corrupt`` for an entry that this version does not know.
     init(_ entries: [EntryBatch], _ table: inout SessionTable, isSupported: Bool) throws(RaftError) {
-        steps.reserveCapacity(entries.reduce(0) { $0 + $1.count })
+        let count = entries.reduce(0) { $0 + $1.count }
+        steps.reserveCapacity(count)
+        applying.reserveCapacity(count)
         for batch in entries {
             for position in 0..<batch.count {
                 switch batch.kind(at: position) {
@@ -50,18 +51,29 @@ struct SessionRun: Sendable {
                     let entry = batch[position]
                     let request = try SessionRequest(decoding: entry.payload)
                     let outcome = isSupported ? decide(request, entry.id, &table) : .refused(.unsupported)
-                    steps.append(Step(id: entry.id, request: request, outcome: outcome))
+                    add(Step(id: entry.id, request: request, outcome: outcome))
                 case .session:
+                    hasOperations = true
                     let entry = batch[position]
                     let order: SessionOperation
                     do { order = try SessionOperation(decoding: entry.payload) } catch {
                         throw RaftError(error.code, "entry \(entry.id): \(error.message)")
                     }
                     let outcome = isSupported ? obey(order, entry.id, &table) : .refused(.unsupported)
-                    steps.append(Step(id: entry.id, request: nil, outcome: outcome))
+                    add(Step(id: entry.id, request: nil, outcome: outcome))
                 }
             }
         }
+    }
+
+    private mutating func add(_ step: Step) {
+        switch step.outcome {
+        case .applied: applying.append(step.id.index)
+        case .repeated: repeatedCount += 1
+        case .refused: refusedCount += 1
+        case .done: break
+        }
+        steps.append(step)
     }
 
     private mutating func decide(_ request: SessionRequest, _ id: LogID, _ table: inout SessionTable) -> Outcome {

@@ -23,6 +23,7 @@ public struct SessionRecord: Hashable, Sendable {
 
         var bytes: [UInt8] {
             var bytes: [UInt8] = []
+            bytes.reserveCapacity(16)
             bytes.put(session.rawValue.byteSwapped)
             if let sequence { bytes.put(sequence.byteSwapped) }
             return bytes
@@ -141,6 +142,7 @@ extension SessionTable {
 extension SessionTable.Session {
     fileprivate var encoded: [UInt8] {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(24)
         bytes.put(lastActive.rawValue)
         bytes.put(lowest)
         bytes.put(UInt32(clamping: maximumReplies))
@@ -163,6 +165,7 @@ extension SessionTable.Session {
 extension SessionTable.Record {
     fileprivate var encoded: [UInt8] {
         var bytes: [UInt8] = []
+        if case .kept(let reply) = reply { bytes.reserveCapacity(17 + reply.count) }
         bytes.put(id.term.rawValue)
         bytes.put(id.index.rawValue)
         switch reply {
@@ -180,7 +183,7 @@ extension SessionTable.Record {
         self.init(
             sequence: sequence, id: LogID(term: term, index: LogIndex(try rest.take(UInt64.self))), reply: .dropped)
         switch try rest.take(UInt8.self) {
-        case 1: reply = .kept(Array(rest.rest))
+        case 1: reply = .kept(rest.rest)
         case 2: try rest.end()
         case let tag: throw RaftError(.corrupt, "reply of a session: tag \(tag)")
         }

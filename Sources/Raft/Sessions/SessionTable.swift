@@ -15,7 +15,8 @@ struct SessionTable: Sendable, Equatable {
     enum Reply: Sendable, Equatable {
         /// The state machine has not replied yet. This never occurs between two runs.
         case pending
-        case kept([UInt8])
+        /// It may share its memory with its neighbours; see ``ReplyBuffer``.
+        case kept(ArraySlice<UInt8>)
         /// The command was applied, but its reply was too large to keep.
         case dropped
     }
@@ -40,7 +41,12 @@ struct SessionTable: Sendable, Equatable {
 
         /// Returns the position of this number, or the position at which to insert it.
         func position(of sequence: UInt64) -> Int {
-            var (low, high) = (0, records.count)
+            // Most numbers arrive in order and without gaps.
+            guard !records.isEmpty, sequence <= records[records.count - 1].sequence else { return records.count }
+            let guess = Int(clamping: sequence &- records[0].sequence)
+            if guess < records.count, records[guess].sequence == sequence { return guess }
+            var low = 0
+            var high = records.count
             while low < high {
                 let middle = (low + high) / 2
                 if records[middle].sequence < sequence { low = middle + 1 } else { high = middle }
@@ -61,7 +67,7 @@ struct SessionTable: Sendable, Equatable {
         }
 
         /// Returns the numbers whose replies were dropped to make room; nil if this reply is not awaited.
-        fileprivate mutating func keep(_ reply: [UInt8], of sequence: UInt64) -> [UInt64]? {
+        fileprivate mutating func keep(_ reply: ArraySlice<UInt8>, of sequence: UInt64) -> [UInt64]? {
             let position = position(of: sequence)
             guard position < records.count, records[position].sequence == sequence,
                 case .pending = records[position].reply
@@ -99,6 +105,8 @@ struct SessionTable: Sendable, Equatable {
     /// Whether to collect changes, for a state machine that stores the table in its own files.
     var keepsChanges = false
     private var changed: [SessionRecord.Key] = []
+    /// The session whose own row was last added to `changed`. Each command of a batch changes it again.
+    private var lastChanged: SessionID?
     /// The sessions as they were when the table was last sorted, the most recently active one first.
     ///
     /// Invariant: a session that is missing here, or was active since, is more recent than all that are unchanged.
@@ -126,7 +134,12 @@ struct SessionTable: Sendable, Equatable {
     }
 
     private mutating func note(_ id: SessionID, _ sequence: UInt64? = nil) {
-        if keepsChanges { changed.append(.init(session: id, sequence: sequence)) }
+        guard keepsChanges else { return }
+        if sequence == nil {
+            guard id != lastChanged else { return }
+            lastChanged = id
+        }
+        changed.append(.init(session: id, sequence: sequence))
     }
 
     private mutating func place(of id: SessionID) -> Place? {
@@ -257,7 +270,7 @@ struct SessionTable: Sendable, Equatable {
     }
 
     /// Stores the reply to a command that the state machine has applied. Returns how many replies were dropped for it.
-    mutating func record(_ reply: [UInt8], of sequence: UInt64, in id: SessionID) -> Int {
+    mutating func record(_ reply: ArraySlice<UInt8>, of sequence: UInt64, in id: SessionID) -> Int {
         // The session may have ended, or the reply been acknowledged, by a later entry of the same run.
         guard let place = place(of: id) else { return 0 }
         let before = sessions.values[place].replyBytes
@@ -272,9 +285,16 @@ struct SessionTable: Sendable, Equatable {
 
     /// Returns the changes since the last call, for a state machine that stores the table with its own state.
     mutating func takeChanges() -> [SessionRecord] {
-        let keys = Set(changed).sorted()
+        guard !changed.isEmpty else { return [] }
+        changed.sort()
+        var records: [SessionRecord] = []
+        records.reserveCapacity(changed.count)
+        for (position, key) in changed.enumerated() where position == 0 || changed[position - 1] != key {
+            records.append(SessionRecord(key: key, value: value(of: key)))
+        }
         changed.removeAll(keepingCapacity: true)
-        return keys.map { key in SessionRecord(key: key, value: value(of: key)) }
+        lastChanged = nil
+        return records
     }
 }
 

@@ -485,7 +485,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 if entries.contains(where: \.mayHoldSessions) {
                     return try sessions.apply(
                         entries, to: &machine, into: &outputs, applicationVersion: applicationVersion,
-                        clusterVersion: clusterVersion)
+                        clusterVersion: clusterVersion, hasCallers: !calls.isEmpty)
                 }
                 try machine.apply(
                     CommandBatch<Machine.Command>(
@@ -715,7 +715,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                     } else if position < outputs.count {
                         let most = min(batch.count - at, calls.count - next, outputs.count - position)
                         count = unsafeDowncast(call, to: TypedCall<Machine.Output>.self)
-                            .succeed(from: outputs, at: position, maximumCount: most)
+                            .succeed(from: outputs, at: position, ofEntry: index, maximumCount: most)
                     } else {
                         call.fail(.stoppedBeforeApplying)
                     }

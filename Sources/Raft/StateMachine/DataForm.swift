@@ -38,12 +38,16 @@ package final class DataForm: Sendable {
     func using<Value>(
         _ version: @escaping @Sendable () -> ClusterVersion, _ body: () throws -> Value
     ) rethrows -> Value {
-        let allowsBytes = Permission { [self] needed in
+        try Self.$allowsBytes.withValue(permission(version), operation: body)
+    }
+
+    /// The value for ``allowsBytes``.
+    func permission(_ version: @escaping @Sendable () -> ClusterVersion) -> Permission {
+        Permission { [self] needed in
             wasAsked.store(true, ordering: .relaxed)
             if needed == .allCodableTypes { needsAllTypes.store(true, ordering: .relaxed) }
             return version() >= needed
         }
-        return try Self.$allowsBytes.withValue(allowsBytes, operation: body)
     }
 }
 

@@ -31,7 +31,7 @@ struct FilteredRun {
     /// Fails and removes the calls that wait for the entries that were left out so far.
     mutating func failLeftOutCalls(with error: @autoclosure () -> RaftError) {
         guard !leftOut.isEmpty else { return }
-        for (index, call) in calls where leftOut.contains(index) { call.fail(error()) }
+        for (index, call) in calls where leftOut.contains(index) { call.part(ofEntry: index).fail(error()) }
         calls = calls.filter { !leftOut.contains($0.index) }
     }
 }

@@ -6,8 +6,8 @@ package protocol CommandClock: Sendable {
     func heard(_ reading: Int64?, from member: NodeID)
     /// Called before each step of a leader.
     func lead(_ term: Term, voters: VoterQuorum)
-    /// Writes the time into the command that begins at `start`. Called in the order of the log.
-    func stamp(_ payload: inout [UInt8], at start: Int)
+    /// Writes the time into the command at this place of the payload. Called in the order of the log.
+    func stamp(_ payload: inout [UInt8], at command: Range<Int>)
 }
 
 /// Carries the members' wall clocks to the leader, in the answers to votes and heartbeats. So a leader knows those of a
@@ -53,7 +53,11 @@ package final class ClockExchange: Sendable {
         else { return }
         // Leaves `proposal` as the only owner of the payload, which would otherwise be copied.
         message = .tick
-        clock?.stamp(&proposal.payload, at: proposal.kind == .command ? 0 : SessionRequest.headerSize)
+        let headerSize = proposal.kind == .command ? 0 : SessionRequest.headerSize
+        for position in 0..<(proposal.ends?.count ?? 1) {
+            let command = proposal.range(at: position).dropFirst(headerSize)
+            clock?.stamp(&proposal.payload, at: command)
+        }
         message = .propose(proposal)
     }
 

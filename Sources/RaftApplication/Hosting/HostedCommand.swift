@@ -56,10 +56,10 @@ enum Envelope {
         return text.isEmpty ? nil : String(decoding: text, as: UTF8.self)
     }
 
-    /// Replaces the time of the valid command that begins at `start`.
-    static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at start: Int) {
-        guard payload[start...].starts(with: mark) else { return }
-        let place = start + mark.count + 1
+    /// Replaces the time of the valid command at this place of the payload.
+    static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at command: Range<Int>) {
+        guard payload[command].starts(with: mark) else { return }
+        let place = command.lowerBound + mark.count + 1
         withUnsafeBytes(of: time.nanoseconds.littleEndian) {
             payload.replaceSubrange(place..<place + $0.count, with: $0)
         }

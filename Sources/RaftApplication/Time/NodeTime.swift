@@ -43,13 +43,13 @@ final class NodeTime: CommandClock {
         }
     }
 
-    func stamp(_ payload: inout [UInt8], at start: Int) {
+    func stamp(_ payload: inout [UInt8], at command: Range<Int>) {
         let time = state.withLock { state in
             let time = state.stepTime ?? read(&state, after: nil).time
             state.stepTime = time
             return time
         }
-        Envelope.setTime(time, in: &payload, at: start)
+        Envelope.setTime(time, in: &payload, at: command)
     }
 
     /// - Parameter applied: the time of the last applied entry, once the leader of this term has caught up.

@@ -12,6 +12,7 @@ extension MachineCall {
         commands.reserveCapacity(requests.count)
         refusals.reserveCapacity(requests.count)
         var check = memoryCheck
+        var buffer: [UInt8] = []
         scope.run(refusingThrough: responder) {
             node.codingCommands {
                 for (position, request) in requests.enumerated() {
@@ -22,7 +23,7 @@ extension MachineCall {
                         if let held = traps?.refusal(of: request.command, for: Machine.self) {
                             throw RPCStatus(held)
                         }
-                        commands.append(try admit(request, noting: &check))
+                        commands.append(try admit(request, noting: &check, buffer: &buffer))
                         refusals.append(nil)
                     } catch {
                         refusals.append(error)
@@ -68,7 +69,8 @@ extension MachineCall {
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
-    private func admit(_ request: ReceivedCommand, noting check: inout MemoryCheck?) throws(RPCStatus) -> EncodedCommand
+    private func admit(_ request: ReceivedCommand, noting check: inout MemoryCheck?, buffer: inout [UInt8])
+        throws(RPCStatus) -> EncodedCommand
     {
         let command = try reading("command") { try Machine.Command(decoding: request.command) }
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
@@ -77,7 +79,8 @@ extension MachineCall {
         }
         if let refusal = node.backlogRefusal(of: command) { throw RPCStatus(refusal) }
         var encoded = EncodedCommand(
-            try encode(command, decodedFrom: request.command), requiredVersion: command.requiredVersion,
+            slice: try encode(command, decodedFrom: request.command, in: &buffer),
+            requiredVersion: command.requiredVersion,
             session: request.session)
         encoded.requiredFeature = command.requiredFeature
         check?.commands.append(command)
@@ -86,16 +89,22 @@ extension MachineCall {
 
     /// A client's own bytes must not enter the log. A decoder may accept what the encoder refuses, ignore a part that
     /// another release would read, or fill in a missing part differently on each member.
-    private func encode(_ command: Machine.Command, decodedFrom given: ArraySlice<UInt8>) throws(RPCStatus) -> [UInt8] {
-        var bytes: [UInt8] = []
+    ///
+    /// - Parameter bytes: is used again for the next command if the client has encoded this one as the node does.
+    private func encode(
+        _ command: Machine.Command, decodedFrom given: ArraySlice<UInt8>, in bytes: inout [UInt8]
+    ) throws(RPCStatus) -> ArraySlice<UInt8> {
+        bytes.removeAll(keepingCapacity: true)
         bytes.reserveCapacity(given.count + 32)
         command.encode(into: &bytes)
-        guard bytes[...] != given, !command.isCertainlyDecodable else { return bytes }
+        guard bytes[...] != given else { return given }
+        defer { bytes = [] }
+        guard !command.isCertainlyDecodable else { return bytes[...] }
         do { _ = try Machine.Command(decoding: ([0] + bytes).dropFirst()) } catch {
             throw RPCStatus(
                 refusing: RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count).message)
         }
-        return bytes
+        return bytes[...]
     }
 }
 
@@ -119,11 +128,11 @@ extension Responder {
 }
 
 extension EncodedReply {
-    fileprivate var bytes: Result<[UInt8], RaftError> {
-        let result: Result<[UInt8], RaftError> =
+    fileprivate var bytes: Result<ArraySlice<UInt8>, RaftError> {
+        let result: Result<ArraySlice<UInt8>, RaftError> =
             switch self {
-            case .stored(let bytes): .success(Array(bytes))
-            case .unencoded(let encode): encode()
+            case .stored(let bytes): .success(bytes)
+            case .unencoded(let encode): encode().map { $0[...] }
             case .failure(let error): .failure(error)
             }
         guard case .success(let bytes) = result, bytes.count > Responder.maximumResultBytes else { return result }

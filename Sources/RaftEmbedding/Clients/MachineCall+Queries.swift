@@ -131,7 +131,7 @@ private enum Answer {
                         .tooLarge,
                         "the answer has \(bytes.count) bytes, the limit is \(Self.maximumBytes); ask for less")
                 }
-                return .success(bytes)
+                return .success(bytes[...])
             } catch {
                 return .failure(RPCStatus(refusing: "\(error)"))
             }

@@ -1,6 +1,6 @@
 /// Answers a call with the results of its commands or queries, in the form of its method.
 struct Responder: Sendable {
-    typealias CallResult = Result<[UInt8], RPCStatus>
+    typealias CallResult = Result<ArraySlice<UInt8>, RPCStatus>
 
     /// Leaves room for the response around it.
     static let maximumResultBytes = TransportLimits().maximumMessageBytes - 64
@@ -24,21 +24,22 @@ struct Responder: Sendable {
         case ClientMethods.propose.id: answer(result(0)) { ProposeResponse(output: $0).encoded() }
         case ClientMethods.ask.id, ClientMethods.awaitChange.id:
             answer(result(0)) { AskResponse(answer: $0, index: index).encoded() }
-        default: call.respond(batch(count: count, result).encoded())
+        default: call.respond(batch(count: count, result))
         }
     }
 
     private func answer(_ result: CallResult, _ encode: ([UInt8]) -> [UInt8]) {
         observed?.end(0, with: result)
         switch result {
-        case .success(let bytes): call.respond(encode(bytes))
+        case .success(let bytes): call.respond(encode(Array(bytes)))
         case .failure(let status): call.fail(status)
         }
     }
 
-    private func batch(count: Int, _ result: (Int) -> CallResult) -> BatchResponse {
-        var (response, byteCount) = (BatchResponse(results: []), 0)
-        response.results.reserveCapacity(count)
+    private func batch(count: Int, _ result: (Int) -> CallResult) -> [UInt8] {
+        var byteCount = 0
+        var results: [CallResult] = []
+        results.reserveCapacity(count)
         var rest: KeptResults.Rest?
         var failures: [RPCStatus.Code] = []
         for position in 0..<count {
@@ -47,7 +48,7 @@ struct Responder: Sendable {
             }
             byteCount += result.byteCount
             if position == 0 || byteCount <= Self.responseBytes {
-                response.results.append(result)
+                results.append(result)
             } else {
                 if rest == nil { rest = KeptResults.Rest(of: call) }
                 result = rest?.append(result) ?? result
@@ -57,8 +58,7 @@ struct Responder: Sendable {
         }
         // Kept results were counted with their batch.
         if call.method.id != ClientMethods.readRest.id { call.count(failures: failures) }
-        if let rest { response.rest = kept.keep(rest, for: call.timeout) }
-        return response
+        return BatchResponse.encode(results, rest: rest.map { kept.keep($0, for: call.timeout) } ?? 0)
     }
 }
 

@@ -99,10 +99,10 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
 
     private func route(_ admitted: GroupCall) {
         // The caller may know only this host, so a replica that cannot serve must name another one, too.
-        guard let (node, loop) = replicas.serving(admitted.request.group), node.raft.gate.refusal == nil,
-            node.raft.withStatus({ $0.role != .stopped && !$0.isRemoved })
+        guard let (node, loop) = replicas.serving(admitted.request.group), node.raft.gate.refusal == nil
         else { return redirect(admitted) }
-        let leader = node.raft.withStatus { $0.leader?.id }
+        let (isMember, leader) = node.raft.withStatus { ($0.role != .stopped && !$0.isRemoved, $0.leader?.id) }
+        guard isMember else { return redirect(admitted) }
         if leader == nil, admitted.isWrite {
             let voters = node.raft.withStatus { $0.configuration?.voters ?? [] }
             if let refusal = host.status.lackOfRoom(forVoters: voters) { return admitted.call.fail(RPCStatus(refusal)) }

@@ -113,7 +113,10 @@ package struct BatchResponse: Hashable, Sendable {
         (self.results, self.rest) = (results, rest)
     }
 
-    package func encoded() -> [UInt8] {
+    package func encoded() -> [UInt8] { Self.encode(results.map { $0.map { $0[...] } }, rest: rest) }
+
+    /// Encodes a response whose results may share their memory.
+    package static func encode(_ results: [Result<ArraySlice<UInt8>, RPCStatus>], rest: UInt64) -> [UInt8] {
         var message = Raft__Client__V1__BatchResponse()
         raft__client__v1__batch_response__init(&message)
         message.rest = rest
@@ -125,7 +128,7 @@ package struct BatchResponse: Hashable, Sendable {
         defer { withExtendedLifetime(mapper) {} }
         mapper?.messages(&failures, &message.failures, &message.n_failures)
         let values = results.lazy.map { result -> ArraySlice<UInt8> in
-            if case .success(let bytes) = result { bytes[...] } else { [] }
+            if case .success(let bytes) = result { bytes } else { [] }
         }
         return lending(values) { fields in
             (message.values, message.n_values) = (fields.baseAddress, fields.count)

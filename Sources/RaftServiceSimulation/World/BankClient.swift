@@ -5,10 +5,15 @@ final class BankClient: @unchecked Sendable {
     private struct Payment {
         let command: [UInt8]
         let transfers: [Int]
+        /// Set if the payment is repeated although it was answered.
+        var firstReply: [UInt8]?
     }
 
     /// The transfers whose payment was refused for good.
     private(set) var refused: Set<Int> = []
+    var batchCounts = BatchCounts()
+    /// Whether it repeats answered payments in later batches, and waits until a leader that is cut off steps down.
+    var testsBatches = false
     private let group: Int
     private unowned let world: ServiceWorld
     private let lifetime = ProcessLifetime(node: SimulatedCalls.clientID)
@@ -66,12 +71,26 @@ final class BankClient: @unchecked Sendable {
         let request = ProposeBatchRequest(
             commands: batch.map { $0.value.command[...] },
             sessions: batch.map { SessionRequest(session: session, sequence: $0.key, lowestUnanswered: lowest) })
-        calls.attempt(ClientMethods.proposeBatch, request.encoded(), in: group) { [self] answer in
+        let timeout: Duration? = testsBatches ? .seconds(8) : nil
+        calls.attempt(ClientMethods.proposeBatch, request.encoded(), in: group, within: timeout) { [self] answer in
             let results = (try? BatchResponse(decoding: answer.get()).results) ?? []
-            for ((sequence, payment), result) in zip(batch, results) {
-                if settle(payment, by: result) { unanswered[sequence] = nil } else { calls.forgetLeader(of: group) }
-            }
+            let hasRepetition = zip(batch, results).contains { $0.value.firstReply != nil && $1.failure == nil }
+            batchCounts.note(results, hasRepetition: hasRepetition)
+            for ((sequence, payment), result) in zip(batch, results) { receive(result, for: payment, sequence) }
             later(sendBatch)
+        }
+    }
+
+    private func receive(_ result: Result<[UInt8], RPCStatus>, for payment: Payment, _ sequence: UInt64) {
+        guard settle(payment, by: result) else { return calls.forgetLeader(of: group) }
+        let reply = try? result.get()
+        if let first = payment.firstReply, reply != first {
+            world.fail("M7", "command \(sequence) for group \(group) was answered with \(first), and then \(result)")
+        }
+        if testsBatches, reply != nil, world.chance(20) {
+            unanswered[sequence]?.firstReply = reply
+        } else {
+            unanswered[sequence] = nil
         }
     }
 

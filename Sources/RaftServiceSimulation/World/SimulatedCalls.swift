@@ -68,13 +68,14 @@ final class SimulatedCalls: HostCalls, DeliveryNetwork, @unchecked Sendable {
 
     /// Makes one attempt, by default where the group's leader is thought to be.
     func attempt(
-        _ method: Method, _ request: [UInt8], in group: Int, at chosen: NodeID? = nil, _ reply: @escaping Reply
+        _ method: Method, _ request: [UInt8], in group: Int, at chosen: NodeID? = nil,
+        within timeout: Duration? = nil, _ reply: @escaping Reply
     ) {
         let target = chosen ?? leaders[group] ?? world.pick(world.hosts).id
         var outer = InGroupRequest(group: world.layout.names[group], method: UInt32(method.id), request: request)
         if !isClient { outer.generation = world.host(caller.node).process?.host.generation.id ?? 0 }
         let outerMethod = isClient ? ClientMethods.callGroup : HostMethods.inGroup
-        send(outerMethod, outer.encoded(), to: target, within: Self.attemptTimeout, mishaps: world.mishaps) {
+        send(outerMethod, outer.encoded(), to: target, within: timeout ?? Self.attemptTimeout, mishaps: world.mishaps) {
             [self] answer in
             if chosen == nil { leaders[group] = answer.failure == nil ? target : answer.failure?.detail?.leader?.id }
             reply(answer)

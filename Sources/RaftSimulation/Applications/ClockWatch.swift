@@ -40,8 +40,8 @@ final class ClockWatch: CommandClock, @unchecked Sendable {
         clock.lead(term, voters: voters)
     }
 
-    func stamp(_ payload: inout [UInt8], at start: Int) {
-        clock.stamp(&payload, at: start)
+    func stamp(_ payload: inout [UInt8], at command: Range<Int>) {
+        clock.stamp(&payload, at: command)
         guard let began else { return }
         let continued = began.time + (loop.now - began.at) * 99 / 100
         let rounding = Duration.milliseconds(1)

@@ -47,12 +47,12 @@ struct MailboxTests {
 
     @Test("Of several messages, those that fit are added behind a group that is held back")
     func several() {
-        let mailbox = MessageQueue<Int>(loop: ManualLoop(), maximumCount: 3)
+        let mailbox = MessageQueue<Int>(loop: ManualLoop(), maximumCount: 9)
         #expect(group(1, in: mailbox) == true)
-        #expect(mailbox.offer(all: [2, 3, 4]) == (2, .full))
-        #expect(mailbox.offer(all: [5]) == (0, .full))
+        #expect(mailbox.offer(all: [2, 3, 4], weight: { $0 }) == (2, .full))
+        #expect(mailbox.offer(all: [5], weight: { $0 }) == (0, .full))
         #expect(mailbox.close() == [1, 2, 3])
-        #expect(mailbox.offer(all: [6]) == (0, .closed))
+        #expect(mailbox.offer(all: [6], weight: { $0 }) == (0, .closed))
     }
 
     /// Offers `count` commands, which join the last group if there is one. Returns whether they became a new message.

@@ -66,7 +66,7 @@ struct SessionRunTests {
                 guard let request = step.request, case .applied = step.outcome else { continue }
                 applied.append(step.id.index)
                 let reply = [UInt8](repeating: 1, count: Int(step.id.index.rawValue * 7 % 6))
-                _ = table.record(reply, of: request.sequence, in: request.session)
+                _ = table.record(reply[...], of: request.sequence, in: request.session)
             }
             first += count
         }

@@ -9,7 +9,7 @@ struct SessionTableRecordsTests {
         for index: LogIndex in [1, 300] { _ = table.register(sessionLimits(bytes: 5), at: index) }
         for (sequence, reply) in [(2, [1, 2, 3]), (1, []), (700, [4, 4, 4])] as [(UInt64, [UInt8])] {
             _ = table.decide(sessionRequest(300, sequence), at: LogID(LogIndex(400 + sequence), 2))
-            _ = table.record(reply, of: sequence, in: SessionID(300))
+            _ = table.record(reply[...], of: sequence, in: SessionID(300))
         }
         return table
     }
@@ -61,7 +61,7 @@ struct SessionTableRecordsTests {
                 let request = sessionRequest(session, next, lowest: lowest)
                 if table.decide(request, at: LogID(LogIndex(index), 1)) == .apply {
                     let reply = [UInt8](repeating: UInt8(truncatingIfNeeded: index), count: Int(random.next() % 6))
-                    _ = table.record(reply, of: next, in: SessionID(session))
+                    _ = table.record(reply[...], of: next, in: SessionID(session))
                 }
             }
             if random.next() % 3 == 0 {

@@ -104,14 +104,14 @@ struct SessionTableTests {
         var table = Self.table(sessionLimits(bytes: 10))
         for sequence: UInt64 in 1...3 {
             _ = table.decide(sessionRequest(1, sequence), at: LogID(LogIndex(sequence + 1), 1))
-            let dropped = table.record([UInt8](repeating: 7, count: 4), of: sequence, in: SessionID(1))
+            let dropped = table.record(ArraySlice(repeating: 7, count: 4), of: sequence, in: SessionID(1))
             #expect(dropped == (sequence == 3 ? 1 : 0))
         }
         #expect(table.replyBytes == 8 && table.replyCount == 3)
         #expect(table.decide(sessionRequest(1, 1), at: LogID(9, 1)) == .repeated(LogID(2, 1), .dropped))
         _ = table.decide(sessionRequest(1, 4), at: LogID(10, 1))
         // A reply that is larger than the limit is dropped itself, after all others.
-        #expect(table.record([UInt8](repeating: 7, count: 11), of: 4, in: SessionID(1)) == 3)
+        #expect(table.record(ArraySlice(repeating: 7, count: 11), of: 4, in: SessionID(1)) == 3)
         #expect(table.replyBytes == 0)
         #expect(table.decide(sessionRequest(1, 4), at: LogID(11, 1)) == .repeated(LogID(10, 1), .dropped))
     }

@@ -36,12 +36,12 @@ struct SharedReplyBudgetTests {
         for (request, reply) in zip(requests, replies) {
             #expect(!table.remembers(request))
             _ = table.decide(request, at: entry)
-            _ = table.record(reply, of: request.sequence, in: request.session)
+            _ = table.record(reply[...], of: request.sequence, in: request.session)
         }
         table = try SessionTable(decoding: table.encoded)
         for (request, reply) in zip(requests, replies) {
             #expect(table.remembers(request))
-            #expect(table.decide(request, at: LogID(term: 2, index: 9)) == .repeated(entry, .kept(reply)))
+            #expect(table.decide(request, at: LogID(term: 2, index: 9)) == .repeated(entry, .kept(reply[...])))
         }
     }
 

@@ -20,9 +20,9 @@ final class TypedGroup<Output: Sendable>: CommandGroup, @unchecked Sendable {
 
         required init(_ group: TypedGroup) { self.group = group }
 
-        override func succeed(_ output: Output) { _ = succeed(from: [output], at: 0, maximumCount: 1) }
+        override func succeed(_ output: Output) { _ = succeed(from: [output], at: 0, ofEntry: 0, maximumCount: 1) }
 
-        override func succeed(from values: [Output], at position: Int, maximumCount: Int) -> Int {
+        override func succeed(from values: [Output], at position: Int, ofEntry _: LogIndex, maximumCount: Int) -> Int {
             let count = min(maximumCount, group.count - group.outputCount)
             // A group that has failed may have missed outputs, so it does not know how many of these are its own.
             guard count > 0, !isSettled else { return 1 }

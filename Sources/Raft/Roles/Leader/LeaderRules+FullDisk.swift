@@ -1,4 +1,6 @@
 extension LeaderRules {
+    var hasFullPeer: Bool { progress.indices.contains { progress[$0].facts.isFull == true } }
+
     /// The answer of a leader with a full disk. It tells clients to give up only if every voter that could take over has
     /// said that its disk is full, too: a silent one may have room.
     func refusal(of proposal: Proposal, for shortage: RaftError, _ state: borrowing NodeState) -> RaftError {

@@ -115,7 +115,10 @@ struct LeaderRules: RoleRules {
 
     mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
         let bytes = proposal.byteCount
-        if proposal.payload.count > state.settings.maximumCommandBytes {
+        if proposal.ends != nil, isShortOfRoom(for: bytes, state) {
+            // Some commands of the batch may still fit, or free space.
+            for single in proposal.split() { propose(single, state, &effects) }
+        } else if proposal.ends == nil, proposal.payload.count > state.settings.maximumCommandBytes {
             let error = RaftError(
                 .tooLarge,
                 "a command of \(proposal.payload.count) bytes is above the limit of \(state.settings.maximumCommandBytes) (maximumCommandBytes)"
@@ -145,7 +148,7 @@ struct LeaderRules: RoleRules {
             state.settings.reached(.proposalRefusedWhenFull)
             let error = refusal(of: proposal, for: shortage, state)
             effects.add(.fail([proposal.call], error))
-        } else if let error = refusalForFullVoters(of: proposal, state) {
+        } else if hasFullPeer, let error = refusalForFullVoters(of: proposal, state) {
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             proposals.byteCount + gatheredBytes + bytes > limit,
@@ -166,22 +169,22 @@ struct LeaderRules: RoleRules {
         }
     }
 
+    private func isShortOfRoom(for bytes: Int, _ state: borrowing NodeState) -> Bool {
+        let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes)
+        return proposals.byteCount + gatheredBytes + bytes > limit || state.room.ofDisk != nil || hasFullPeer
+    }
+
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
             first: first, term: state.currentTerm, reservingBytes: gatheredBytes,
             count: gathered.reduce(0) { $0 + $1.entryCount })
         for proposal in gathered {
-            if let group = proposal.group {
-                group.forEachPayload { payload in
-                    let index = builder.append(.command, bytes: payload)
-                    proposals.add(proposal.call, at: index, bytes: payload.count + EntryFormat.headerSize)
-                }
-                continue
+            if proposal.ends != nil { proposal.call.noteAppended(at: first.advanced(by: builder.count)) }
+            proposal.forEachPayload { payload in
+                let index = builder.append(proposal.kind, bytes: payload)
+                proposals.add(proposal.call, at: index, bytes: payload.count + EntryFormat.headerSize)
             }
-            let index = builder.append(proposal.kind, proposal.payload)
-            proposals.add(
-                proposal.call, at: index, bytes: proposal.payload.count + EntryFormat.headerSize)
         }
         if state.settings.tracer != nil { trace(gathered, from: first, &state, &effects) }
         gathered.empty()
@@ -364,7 +367,7 @@ struct LeaderRules: RoleRules {
         }
         guard !traced.isEmpty else { return }
         state.traces.append(
-            traced, entryCount: proposals.count, sentTo: progress.filter { $0.stream != nil }.map(\.peer),
+            traced, entryCount: next.distance(above: first), sentTo: progress.filter { $0.stream != nil }.map(\.peer),
             now: state.now)
         effects.add(.trace(steps))
     }

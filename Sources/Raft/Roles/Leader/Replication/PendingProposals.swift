@@ -38,13 +38,13 @@ struct PendingProposals: Sendable {
         byteCount += more.byteCount
     }
 
-    /// Removes and returns the calls of the entries after `index`.
+    /// Removes and returns the calls of the entries after `index`. Earlier commands of a batch still get their outputs.
     mutating func takeAll(after index: LogIndex) -> [PendingCall] {
         var taken: [PendingCall] = []
         while let last = waiting.last, last.index > index {
             waiting.removeLast()
             byteCount -= last.bytes
-            taken.append(last.call)
+            taken.append(last.call.part(ofEntry: last.index))
         }
         return taken.reversed()
     }
@@ -54,6 +54,6 @@ struct PendingProposals: Sendable {
             waiting.removeAll()
             byteCount = 0
         }
-        return waiting.map(\.call)
+        return waiting.map { $0.call.part(ofEntry: $0.index) }
     }
 }

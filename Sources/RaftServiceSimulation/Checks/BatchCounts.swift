@@ -1,0 +1,19 @@
+/// What has happened to a client's batches, as far as their responses show it.
+struct BatchCounts {
+    /// Some commands were applied, and the leader had no room for others.
+    private(set) var splitCount = 0
+    /// Some commands have got their reply for the second time.
+    private(set) var repeatedCount = 0
+    /// Some commands were applied, and the node lost its leadership before the others were committed.
+    private(set) var cutCount = 0
+
+    var hasAllCases: Bool { min(splitCount, repeatedCount, cutCount) > 0 }
+
+    mutating func note(_ results: [Result<[UInt8], RPCStatus>], hasRepetition: Bool) {
+        guard results.count > 1, results.contains(where: { $0.failure == nil }) else { return }
+        let codes = results.compactMap { $0.failure?.detail?.code }
+        if codes.contains(RaftError.Code.overloaded.description) { splitCount += 1 }
+        if codes.contains(RaftError.Code.outcomeUnknown.description) { cutCount += 1 }
+        if hasRepetition { repeatedCount += 1 }
+    }
+}
