@@ -170,7 +170,7 @@ struct ObservedActorsTests {
         commands.end(0, with: .success([]))
         commands.end(0, with: .success([]))
         commands.end(1, with: .failure(RPCStatus(RaftError(.notLeader, "ask host 2"))))
-        commands.end(2, with: .success(conflict))
+        commands.end(2, with: .success(conflict[...]))
         commands.end(3, with: .failure(RPCStatus(refusing: "no such message")))
         let queries = ObservedCall(by: monitor, method: ClientMethods.askBatch, trace: nil)
         queries.begin { list in ["runner/laps", "runner/fake"].map { list.position(ofQuery: $0) } }

@@ -99,6 +99,7 @@ final class AppliedSessions<Machine: StateMachine> {
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
+        outputs.reserveCapacity(run.applying.count)
         if hasCallers || hooks != nil { run.replies = Array(repeating: nil, count: batch.maximumCount) }
         // A state machine may ask for the changes several times, or never. The replies are stored exactly once.
         var changes: [SessionRecord]?
@@ -309,7 +310,7 @@ final class AppliedSessions<Machine: StateMachine> {
         switch step.outcome {
         case .applied(let place):
             event.outcome = .applied
-            if place < replies.count { event.reply = replies[place].map(Array.init) }
+            if place < replies.count { event.reply = replies[place].map { Array($0) } }
         case .repeated(let first, let reply, let place):
             event.outcome = .repeated
             hooks.reached(.retryRepeated)
@@ -319,7 +320,7 @@ final class AppliedSessions<Machine: StateMachine> {
             }
             if case .kept(let bytes) = reply { event.reply = Array(bytes) }
             if let place, place < replies.count {
-                event.reply = replies[place].map(Array.init)
+                event.reply = replies[place].map { Array($0) }
                 hooks.reached(.retryInSameRun)
             }
         case .refused(.acknowledged): hooks.reached(.retryAcknowledged)
