@@ -907,6 +907,51 @@ void   raft__client__v1__ask_batch_request__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__ask_batch_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__write_batch_request__init
+                     (Raft__Client__V1__WriteBatchRequest         *message)
+{
+  static const Raft__Client__V1__WriteBatchRequest init_value = RAFT__CLIENT__V1__WRITE_BATCH_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__write_batch_request__get_packed_size
+                     (const Raft__Client__V1__WriteBatchRequest *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__write_batch_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__write_batch_request__pack
+                     (const Raft__Client__V1__WriteBatchRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__write_batch_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__write_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__WriteBatchRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__write_batch_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__WriteBatchRequest *
+       raft__client__v1__write_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__WriteBatchRequest *)
+     protobuf_c_message_unpack (&raft__client__v1__write_batch_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__write_batch_request__free_unpacked
+                     (Raft__Client__V1__WriteBatchRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__write_batch_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__client__v1__batch_response__init
                      (Raft__Client__V1__BatchResponse         *message)
 {
@@ -2206,6 +2251,57 @@ const ProtobufCMessageDescriptor raft__client__v1__ask_batch_request__descriptor
   raft__client__v1__ask_batch_request__field_indices_by_name,
   1,  raft__client__v1__ask_batch_request__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__ask_batch_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__write_batch_request__field_descriptors[2] =
+{
+  {
+    "method",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__WriteBatchRequest, method),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "requests",
+    2,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Client__V1__WriteBatchRequest, n_requests),
+    offsetof(Raft__Client__V1__WriteBatchRequest, requests),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__write_batch_request__field_indices_by_name[] = {
+  0,   /* field[0] = method */
+  1,   /* field[1] = requests */
+};
+static const ProtobufCIntRange raft__client__v1__write_batch_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__write_batch_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.WriteBatchRequest",
+  "WriteBatchRequest",
+  "Raft__Client__V1__WriteBatchRequest",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__WriteBatchRequest),
+  2,
+  raft__client__v1__write_batch_request__field_descriptors,
+  raft__client__v1__write_batch_request__field_indices_by_name,
+  1,  raft__client__v1__write_batch_request__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__write_batch_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__client__v1__batch_response__field_descriptors[3] =

@@ -182,9 +182,22 @@ final class FakeChannel: Channel, DirectChannel {
     var roundTrip: Duration? { cluster.distance(endpoint) }
     var node: NodeID? { UInt64(endpoint).map { NodeID($0) } }
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
+        if method == ClientMethods.writeBatch { return try await split(WriteBatchRequest(decoding: request), timeout) }
         await cluster.passStall(method.name)
         guard isOpen else { throw RPCStatus(.unavailable, "closed", wasSent: false) }
         return try cluster.answer(endpoint, method, request, timeout)
+    }
+    /// Concurrent writes may meet in a batch by chance. The nodes see them one by one.
+    private func split(_ batch: WriteBatchRequest, _ timeout: Duration) async -> [UInt8] {
+        var response = BatchResponse(results: [])
+        for request in batch.requests {
+            do throws(RPCStatus) {
+                response.results.append(.success(try await call(batch.method, Array(request), timeout: timeout)))
+            } catch {
+                response.results.append(.failure(error))
+            }
+        }
+        return response.encoded()
     }
     var direct: (any DirectChannel)? { self }
     func call(

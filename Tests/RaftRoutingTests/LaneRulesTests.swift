@@ -37,9 +37,10 @@ struct LaneRulesTests {
     @Test("A full batch does not wait, and a large call joins none")
     func sizes() {
         var rules = busy()
-        #expect(rules.add(5, byteCount: Rules.maximumCallBytes) == nil)
-        #expect(rules.add(6, byteCount: Rules.maximumCallBytes + 1)?.alone == [6])
-        #expect(rules.add(7, byteCount: Rules.maximumCallBytes)?.batch?.calls == [5, 7])
+        let largest = rules.maximumCallBytes
+        #expect(rules.add(5, byteCount: largest) == nil)
+        #expect(rules.add(6, byteCount: largest + 1)?.alone == [6])
+        #expect(rules.add(7, byteCount: largest)?.batch?.calls == [5, 7])
         let counts = (1...600).compactMap { rules.add($0)?.batch?.calls.count }
         #expect(counts == [ClientMethods.maximumBatchCount, ClientMethods.maximumBatchCount])
     }
@@ -76,6 +77,44 @@ struct LaneRulesTests {
         #expect(rules.end(2, .unsupported, now: .zero).alone == [7])
         #expect(rules.add(8, deadline: .seconds(99), now: Rules.pause - .seconds(1))?.alone == [8])
         #expect(rules.add(9, deadline: .seconds(99), now: Rules.pause)?.batch?.calls == [9])
+    }
+
+    @Test("Writes of keys wait for the connection's next turn, and never for another batch")
+    func turns() {
+        var rules = Rules(.turns, attemptTimeout: nil)
+        for first in [1, 11, 21] {
+            #expect(rules.add(first)?.needsTurn == true)
+            for call in first + 1..<first + 10 { #expect(rules.add(call) == nil) }
+            #expect(rules.depart(.zero).batch?.calls == Array(first..<first + 10))
+        }
+        #expect(rules.depart(.zero).batch == nil)
+    }
+
+    @Test("Calls that cannot be repeated get all their time, and share a batch only with nearly equal deadlines")
+    func unrepeatable() throws {
+        var rules = Rules(.turns, attemptTimeout: nil)
+        _ = rules.add(1, deadline: .milliseconds(5000))
+        _ = rules.add(2, deadline: .milliseconds(5003))
+        let later = rules.add(3, deadline: .milliseconds(5011))
+        #expect(later?.batch?.calls == [1, 2] && later?.batch?.deadline == .milliseconds(5003))
+        #expect(later?.needsTurn == true)
+        #expect(rules.add(4, deadline: .seconds(1))?.batch?.calls == [3])
+        #expect(rules.depart(.seconds(1)).alone == [4])
+    }
+
+    @Test("A write bypasses the lane while few or very many are on their way, or if it is large")
+    func bypass() {
+        var rules = Rules(.turns, attemptTimeout: nil)
+        func bypasses(_ byteCount: Int = 10) -> Bool { rules.beginBypass(byteCount: byteCount, now: .zero) }
+        #expect((1...5).map { _ in bypasses() } == [true, true, true, true, false])
+        rules.endBypass()
+        #expect([bypasses(), bypasses(), bypasses(5000)] == [true, false, true])
+        for call in 0..<Rules.maximumSentCount { _ = rules.add(call) }
+        #expect(bypasses())
+        _ = rules.end(1, .answered, now: .zero)
+        #expect(!bypasses())
+        _ = rules.end(2, .unsupported, now: .zero)
+        #expect(bypasses())
     }
 
     @Test("Whatever happens, each call leaves once, and none is held beyond its deadline", arguments: 1...20)

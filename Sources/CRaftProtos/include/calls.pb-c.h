@@ -35,6 +35,7 @@ typedef struct Raft__Client__V1__AskRequest Raft__Client__V1__AskRequest;
 typedef struct Raft__Client__V1__AskResponse Raft__Client__V1__AskResponse;
 typedef struct Raft__Client__V1__ProposeBatchRequest Raft__Client__V1__ProposeBatchRequest;
 typedef struct Raft__Client__V1__AskBatchRequest Raft__Client__V1__AskBatchRequest;
+typedef struct Raft__Client__V1__WriteBatchRequest Raft__Client__V1__WriteBatchRequest;
 typedef struct Raft__Client__V1__BatchResponse Raft__Client__V1__BatchResponse;
 typedef struct Raft__Client__V1__BatchFailure Raft__Client__V1__BatchFailure;
 typedef struct Raft__Client__V1__ReadRestRequest Raft__Client__V1__ReadRestRequest;
@@ -423,6 +424,27 @@ struct  Raft__Client__V1__AskBatchRequest
 #define RAFT__CLIENT__V1__ASK_BATCH_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__ask_batch_request__descriptor) \
     , 0,NULL, 0,NULL, RAFT__CLIENT__V1__CONSISTENCY__LINEARIZABLE, 0 }
+
+
+/*
+ * 1 to 256 calls of one method of the key-value server, each with its own entry, permission and result.
+ */
+struct  Raft__Client__V1__WriteBatchRequest
+{
+  ProtobufCMessage base;
+  /*
+   * The id of Put, Delete or CompareAndSwap.
+   */
+  uint32_t method;
+  /*
+   * Requests of that method, of up to 4096 bytes each. The values of the BatchResponse are its responses.
+   */
+  size_t n_requests;
+  ProtobufCBinaryData *requests;
+};
+#define RAFT__CLIENT__V1__WRITE_BATCH_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__write_batch_request__descriptor) \
+    , 0, 0,NULL }
 
 
 /*
@@ -860,6 +882,25 @@ Raft__Client__V1__AskBatchRequest *
 void   raft__client__v1__ask_batch_request__free_unpacked
                      (Raft__Client__V1__AskBatchRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__WriteBatchRequest methods */
+void   raft__client__v1__write_batch_request__init
+                     (Raft__Client__V1__WriteBatchRequest         *message);
+size_t raft__client__v1__write_batch_request__get_packed_size
+                     (const Raft__Client__V1__WriteBatchRequest   *message);
+size_t raft__client__v1__write_batch_request__pack
+                     (const Raft__Client__V1__WriteBatchRequest   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__write_batch_request__pack_to_buffer
+                     (const Raft__Client__V1__WriteBatchRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__WriteBatchRequest *
+       raft__client__v1__write_batch_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__write_batch_request__free_unpacked
+                     (Raft__Client__V1__WriteBatchRequest *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Client__V1__BatchResponse methods */
 void   raft__client__v1__batch_response__init
                      (Raft__Client__V1__BatchResponse         *message);
@@ -979,6 +1020,9 @@ typedef void (*Raft__Client__V1__ProposeBatchRequest_Closure)
 typedef void (*Raft__Client__V1__AskBatchRequest_Closure)
                  (const Raft__Client__V1__AskBatchRequest *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__WriteBatchRequest_Closure)
+                 (const Raft__Client__V1__WriteBatchRequest *message,
+                  void *closure_data);
 typedef void (*Raft__Client__V1__BatchResponse_Closure)
                  (const Raft__Client__V1__BatchResponse *message,
                   void *closure_data);
@@ -1016,6 +1060,7 @@ extern const ProtobufCMessageDescriptor raft__client__v1__ask_request__descripto
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__ask_batch_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__write_batch_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__batch_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__batch_failure__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__read_rest_request__descriptor;

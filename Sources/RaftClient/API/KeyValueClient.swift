@@ -13,6 +13,8 @@ public import RaftTransport
 /// had no effect, or with `Options.usesSessions`, which lets the cluster apply it only once. A write whose result is
 /// lost throws `RaftClientError.Code.outcomeUnknown`.
 ///
+/// Concurrent puts, deletions and swaps may travel in batches. Each has its own result, and their order is not defined.
+///
 /// If a node leaves a ping unanswered for 0.3 s and three round trips, new calls go to other endpoints, if there are
 /// any, and so do pending calls that are safe to repeat. Other pending writes wait until the connection is given up,
 /// after six seconds. The client connects again in the background.
@@ -57,7 +59,7 @@ public final class KeyValueClient: ClusterAdministration {
     public func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil
     ) async throws(RaftClientError) -> PutResult {
-        try await router.write(ClientMethods.put, timeout) {
+        try await router.writeKey(ClientMethods.put, byteCount: key.count + value.count, timeout) {
             PutRequest(key: key, value: value, session: $0, forwards: options.forwardsWrites).encoded()
         } decode: {
             bytes throws(RPCStatus) in
@@ -67,7 +69,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Deletes a key, if it exists.
     public func delete(_ key: [UInt8], timeout: Duration? = nil) async throws(RaftClientError) -> DeleteResult {
-        try await router.write(ClientMethods.delete, timeout) {
+        try await router.writeKey(ClientMethods.delete, byteCount: key.count, timeout) {
             DeleteRequest(key: key, session: $0, forwards: options.forwardsWrites).encoded()
         } decode: {
             bytes throws(RPCStatus) in
@@ -79,7 +81,7 @@ public final class KeyValueClient: ClusterAdministration {
     public func compareAndSwap(
         _ key: [UInt8], expecting expectation: KeyExpectation, _ value: [UInt8], timeout: Duration? = nil
     ) async throws(RaftClientError) -> SwapResult {
-        try await router.write(ClientMethods.compareAndSwap, timeout) {
+        try await router.writeKey(ClientMethods.compareAndSwap, byteCount: key.count + value.count, timeout) {
             CompareAndSwapRequest(
                 key: key, expectation: expectation, value: value, session: $0, forwards: options.forwardsWrites
             ).encoded()
@@ -181,7 +183,7 @@ public final class KeyValueClient: ClusterAdministration {
             }
         }
         let request = PutRequest(key: key, value: value, forwards: options.forwardsWrites)
-        router.begin(ClientMethods.put, request.encoded(), isRead: false, timeout, completion) {
+        router.beginWritingKey(ClientMethods.put, request.encoded(), timeout, completion) {
             bytes throws(RPCStatus) in try PutResult(decoding: bytes)
         }
     }
@@ -198,7 +200,7 @@ public final class KeyValueClient: ClusterAdministration {
         }
         let request = CompareAndSwapRequest(
             key: key, expectation: expectation, value: value, forwards: options.forwardsWrites)
-        router.begin(ClientMethods.compareAndSwap, request.encoded(), isRead: false, timeout, completion) {
+        router.beginWritingKey(ClientMethods.compareAndSwap, request.encoded(), timeout, completion) {
             bytes throws(RPCStatus) in try SwapResult(decoding: bytes)
         }
     }

@@ -1,6 +1,6 @@
 internal import CKeyValueProtos
 internal import CProtobufC
-internal import Raft
+package import Raft
 package import RaftKeyValueModel
 package import RaftTransport
 
@@ -10,9 +10,13 @@ package import RaftTransport
 extension PutResult {
     package func encoded() -> [UInt8] {
         var writer = WireWriter(capacity: 24)
+        write(to: &writer)
+        return writer.bytes
+    }
+
+    package func write(to writer: inout WireWriter) {
         writer.put(1, revision)
         writer.put(2, previousRevision ?? 0)
-        return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {

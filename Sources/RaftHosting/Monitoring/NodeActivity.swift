@@ -47,7 +47,7 @@ final class NodeActivity: Sendable {
 
     static func isWrite(_ method: Method) -> Bool {
         ClientMethods.canForward(method) || method.name == ClientMethods.proposeBatch.name
-            || etcdWrites.contains(method.name)
+            || method.name == ClientMethods.writeBatch.name || etcdWrites.contains(method.name)
     }
 
     /// Clients of etcd also ask for the members and their state, and wait for locks and elections. Like administrators'

@@ -62,10 +62,14 @@ extension StoreCommand {
     /// The bytes of ``put(key:value:)``.
     package static func encodedPut(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> [UInt8] {
         var writer = WireWriter(capacity: key.count + value.count + 16)
+        writePut(key: key, value: value, to: &writer)
+        return writer.bytes
+    }
+
+    package static func writePut(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, to writer: inout WireWriter) {
         writer.put(1, Kind.put.rawValue)
         if !key.isEmpty { writer.put(element: 2, key) }
         if !value.isEmpty { writer.put(element: 3, value) }
-        return writer.bytes
     }
 
     /// The kinds in Protos/storage.proto.

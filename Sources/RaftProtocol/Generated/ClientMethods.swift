@@ -44,6 +44,8 @@ package enum ClientMethods {
         id: 22, name: "raft.client.v1.KeyValue/RaiseRevision", purpose: .client, roles: [.client])
     package static let accessStatus = Method(
         id: 30, name: "raft.client.v1.KeyValue/AccessStatus", purpose: .client, roles: [.client, .clientRead])
+    package static let writeBatch = Method(
+        id: 31, name: "raft.client.v1.KeyValue/WriteBatch", purpose: .client, roles: [.client])
     package static let watch = Method(
         id: 32, name: "raft.client.v1.KeyValue/Watch", purpose: .client, roles: [.client, .clientRead])
     package static let watchWithOptions = Method(
@@ -157,6 +159,9 @@ package enum ClientMethods {
             response: "raft.client.v1.CompactResponse"),
         .init(
             method: accessStatus, kind: .unary, request: "raft.Empty", response: "raft.client.v1.AccessStatusResponse"),
+        .init(
+            method: writeBatch, kind: .unary, request: "raft.client.v1.WriteBatchRequest",
+            response: "raft.client.v1.BatchResponse"),
         .init(
             method: watch, kind: .stream, request: "raft.client.v1.WatchRequest",
             response: "raft.client.v1.WatchResponse"),

@@ -23,12 +23,16 @@ final class BatchAttempt: Sendable {
     private let place: NodeFinder.Place
     private let channel: any DirectChannel
     private let calls: ArraySlice<Lane.Call>
-    /// One for each command; empty for queries.
+    /// One for each call; empty for queries, and without sessions.
     private let numbers: [SessionRequest]
 
     static func send(_ departure: Lane.Rules.Departure, of lane: Lane, _ router: CallRouter) {
         lane.sendAlone(departure.alone[...])
-        guard let batch = departure.batch else { return }
+        if let batch = departure.batch { send(batch, of: lane, router) }
+        if departure.needsTurn { sendInNextTurn(lane, router) }
+    }
+
+    private static func send(_ batch: Lane.Rules.Batch, of lane: Lane, _ router: CallRouter) {
         let now = router.clock.now
         let attempt = BatchAttempt(batch, of: lane, router, now: now)
         // They find a node, or register a session, for the next batches too.
@@ -36,24 +40,47 @@ final class BatchAttempt: Sendable {
         guard let attempt else {
             return send(lane.rules.withLock { $0.end(batch.number, .failed, now: now) }, of: lane, router)
         }
-        let (method, request) = attempt.request
-        if attempt.endTime > attempt.dueTime { lane.timer.add(attempt, of: router) }
-        attempt.call(method, request, from: 0, now: now)
+        attempt.begin(now: now)
+    }
+
+    private static func sendInNextTurn(_ lane: Lane, _ router: CallRouter) {
+        let sendWaiting: @Sendable () -> Void = {
+            let now = router.clock.now
+            send(lane.rules.withLock { $0.depart(now) }, of: lane, router)
+        }
+        guard let channel = place(for: lane, router, now: router.clock.now)?.channel.direct else {
+            return sendWaiting()
+        }
+        channel.inNextTurn(sendWaiting)
+    }
+
+    private static func place(for lane: Lane, _ router: CallRouter, now: Duration) -> NodeFinder.Place? {
+        let isRead = lane.kind.isRead
+        return router.usualPlace(
+            for: lane.method, isRead: isRead, needsLeader: lane.kind.needsLeader,
+            first: isRead ? router.nextReadEndpoint : nil, now: now)
     }
 
     private init?(_ batch: Lane.Rules.Batch, of lane: Lane, _ router: CallRouter, now: Duration) {
-        let isRead = lane.consistency != nil
-        guard now < batch.deadline,
-            let place = router.usualPlace(
-                for: isRead ? ClientMethods.ask : ClientMethods.propose, isRead: isRead,
-                needsLeader: lane.consistency != .local, first: isRead ? router.nextReadEndpoint : nil, now: now),
+        guard now < batch.deadline, let place = Self.place(for: lane, router, now: now),
             let channel = place.channel.direct
         else { return nil }
-        numbers = isRead ? [] : router.sessions?.next(upTo: batch.calls.count) ?? []
-        guard isRead || !numbers.isEmpty else { return nil }
-        calls = isRead ? batch.calls[...] : batch.calls[..<numbers.count]
-        (self.router, self.lane, self.batch, self.place, self.channel) = (router, lane, batch, place, channel)
+        if !lane.kind.isRead, let sessions = router.sessions {
+            numbers = sessions.next(upTo: batch.calls.count)
+            guard !numbers.isEmpty else { return nil }
+            calls = batch.calls[..<numbers.count]
+        } else {
+            numbers = []
+            calls = batch.calls[...]
+        }
+        self.router = router
+        self.lane = lane
+        self.batch = batch
+        self.place = place
+        self.channel = channel
     }
+
+    private var isRepeatable: Bool { lane.kind.isRead || !numbers.isEmpty }
 
     var dueTime: Duration { batch.deadline }
 
@@ -61,39 +88,26 @@ final class BatchAttempt: Sendable {
         router.options.keepsAttemptsOpen ? min(batch.lastDeadline, dueTime + Self.longestOverdue) : dueTime
     }
 
-    /// A single call takes the method that every release has.
-    private var request: (Method, [UInt8]) {
-        guard let consistency = lane.consistency else {
-            return calls.count == 1
-                ? (
-                    ClientMethods.propose,
-                    ProposeRequest(command: calls[0].bytes, session: numbers[0], forwards: false).encoded()
-                )
-                : (
-                    ClientMethods.proposeBatch,
-                    ProposeBatchRequest(commands: calls.map { $0.bytes[...] }, sessions: numbers).encoded()
-                )
+    private var canBecomeOverdue: Bool { endTime > dueTime }
+
+    private func begin(now: Duration) {
+        if canBecomeOverdue { lane.timer.add(self, of: router) }
+        if calls.count == 1 {
+            call(lane.method, lane.kind.request(for: calls[0], in: numbers.first), from: 0, now: now)
+        } else {
+            call(lane.kind.batchMethod, lane.kind.batchRequest(for: calls, in: numbers), from: 0, now: now)
         }
-        guard calls.count > 1 else {
-            let request = AskRequest(name: calls[0].name, query: calls[0].bytes, consistency: consistency)
-            return (ClientMethods.ask, request.encoded())
-        }
-        let request = AskBatchRequest(names: calls.map(\.name), queries: calls.map(\.bytes), consistency: consistency)
-        return (ClientMethods.askBatch, request.encoded())
     }
 
     private func response(in bytes: [UInt8]) throws(RPCStatus) -> BatchResponse {
         guard calls.count == 1 else { return try BatchResponse(decoding: bytes) }
-        let value =
-            lane.consistency == nil
-            ? try ProposeResponse(decoding: bytes).output : try AskResponse(decoding: bytes).answer
-        return BatchResponse(results: [.success(value)])
+        return BatchResponse(results: [.success(try lane.kind.result(in: bytes))])
     }
 
     /// - Parameter first: the first call that has no result yet.
     private func call(_ method: Method, _ request: [UInt8], from first: Int, now: Duration) {
         let timeout = max(endTime - now, .milliseconds(1))
-        channel.call(method, request, timeout: timeout, endsInDoubt: router.endpoints.count > 1) {
+        channel.call(method, request, timeout: timeout, endsInDoubt: isRepeatable && router.endpoints.count > 1) {
             [self] answer in
             do throws(RPCStatus) {
                 try take(CallRouter.read(answer.get(), response), from: first)
@@ -112,11 +126,11 @@ final class BatchAttempt: Sendable {
             throw RPCStatus(.internal, "the answer has \(end) results for \(calls.count) calls")
         }
         let servedCount = response.results.count { if case .success = $0 { true } else { false } }
-        if servedCount > 0, lane.consistency == nil {
-            router.note(place, served: ClientMethods.propose, isRead: false, count: servedCount)
+        if servedCount > 0 {
+            router.note(place, served: lane.method, isRead: lane.kind.isRead, count: servedCount)
         }
-        let outcomes = zip(first..., response.results).map { position, result -> Lane.Outcome in
-            switch result {
+        let outcomes = (first..<end).map { position -> Lane.Outcome in
+            switch response.results[position - first] {
             case .success(let bytes): .answered(bytes)
             case .failure(let status): failure(at: position, status)
             }
@@ -160,7 +174,7 @@ final class BatchAttempt: Sendable {
     }
 
     private func settle(_ outcomes: [Lane.Outcome], from first: Int, end: Lane.Rules.End?) {
-        if end != nil { lane.timer.remove(self) }
+        if end != nil, canBecomeOverdue { lane.timer.remove(self) }
         let lateAnswers = progress.withLock { progress in
             progress.settledCount = first + outcomes.count
             return progress.lateAnswers
@@ -168,7 +182,7 @@ final class BatchAttempt: Sendable {
         guard let lateAnswers else { return resume(outcomes, from: first, end: end) }
         for (answer, outcome) in zip(lateAnswers[first...], outcomes) {
             switch outcome {
-            case .answered(let bytes): answer.end(.success(singleResponse(with: bytes)))
+            case .answered(let bytes): answer.end(.success(lane.kind.response(with: bytes)))
             case .failed(let attempt, _): answer.end(.failure(attempt.status))
             case .alone, .cancelled:
                 answer.end(.failure(RPCStatus(.unavailable, "the batch was refused", wasSent: false)))
@@ -176,29 +190,36 @@ final class BatchAttempt: Sendable {
         }
     }
 
-    /// A result as a call that goes on alone expects it. No caller of a lane uses the index.
-    private func singleResponse(with result: [UInt8]) -> [UInt8] {
-        lane.consistency == nil
-            ? ProposeResponse(output: result).encoded() : AskResponse(answer: result, index: 0).encoded()
-    }
-
-    /// The tasks continue last, so that their next calls find the numbers free and the lane idle.
+    /// Frees the numbers before the callers continue, so that their next calls find room in the sessions.
     private func resume(_ outcomes: [Lane.Outcome], from first: Int, end: Lane.Rules.End?) {
-        let tasks = lane.takeTasks(of: calls[first..<first + outcomes.count])
+        let callers = lane.takeCallers(of: calls[first..<first + outcomes.count])
         if !numbers.isEmpty {
             let finished = outcomes.indices.lazy.filter {
-                if case .failed = outcomes[$0] { tasks[$0] == nil } else { true }
+                if case .failed = outcomes[$0] { callers[$0] == nil } else { true }
             }
             router.sessions?.answered(finished.map { [numbers] in numbers[first + $0] })
         }
-        if let end {
-            let (now, roundTrip) = (router.clock.now, place.channel.roundTrip ?? .zero)
-            let next = lane.rules.withLock { rules in
-                rules.roundTrip = roundTrip
-                return rules.end(batch.number, end, now: now)
-            }
-            Self.send(next, of: lane, router)
+        // Many callers make their next call at once. If the lane were idle by then, the first ones would leave one by one,
+        // and the others would miss a round. A few callers are better off with an idle lane.
+        let gathersNextCalls = end == .answered && calls.count >= Lane.Rules.busyCount
+        if let end, !gathersNextCalls { leaveLane(end) }
+        for (caller, outcome) in zip(callers, outcomes) { caller?.resume(returning: outcome) }
+        guard gathersNextCalls else { return }
+        guard callers.contains(where: { $0?.isTask == true }) else { return leaveLane(.answered) }
+        // This task queues behind those of the callers. It does not wait for them, because their executors may be blocked.
+        Task(executorPreference: router.executor) { [self] in
+            await Task.yield()
+            leaveLane(.answered)
         }
-        for (task, outcome) in zip(tasks, outcomes) { task?.resume(returning: outcome) }
+    }
+
+    private func leaveLane(_ end: Lane.Rules.End) {
+        let now = router.clock.now
+        let roundTrip = place.channel.roundTrip ?? .zero
+        let next = lane.rules.withLock { rules in
+            rules.roundTrip = roundTrip
+            return rules.end(batch.number, end, now: now)
+        }
+        Self.send(next, of: lane, router)
     }
 }

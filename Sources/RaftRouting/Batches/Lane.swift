@@ -1,77 +1,138 @@
-internal import Raft
+package import Raft
+internal import RaftTransport
 
-/// The lanes of one group: one for commands, and one for each consistency whose queries wait for nothing of their own.
+/// The lanes of one group: one for commands, one for each consistency whose queries wait for nothing of their own, and one
+/// for each method that writes a key.
 struct Lanes: Sendable {
     let commands: Lane
-    let queries: [Lane]
+    private let linearizableQueries: Lane
+    private let leaseQueries: Lane
+    private let localQueries: Lane
+    private let writes: [Lane]
 
-    init(attemptTimeout: Duration) {
-        commands = Lane(nil, attemptTimeout: attemptTimeout)
-        queries = [ReadConsistency.linearizable, .lease, .local].map { Lane($0, attemptTimeout: attemptTimeout) }
+    init(_ options: RaftClientOptions, isOfGroup: Bool) {
+        let rounds = Lane.Rules(.rounds, attemptTimeout: options.readAttemptTimeout)
+        commands = Lane(.commands, rounds)
+        linearizableQueries = Lane(.queries(.linearizable), rounds)
+        leaseQueries = Lane(.queries(.lease), rounds)
+        localQueries = Lane(.queries(.local), rounds)
+        // A request has one span, and a member forwards each write by itself.
+        let batchesWrites = !isOfGroup && options.tracer == nil && !options.forwardsWrites
+        let turns = Lane.Rules(.turns, attemptTimeout: options.usesSessions ? options.readAttemptTimeout : nil)
+        writes = batchesWrites ? WriteBatchRequest.methods.map { Lane(.writes($0), turns) } : []
     }
+
+    func queries(_ consistency: ReadConsistency) -> Lane? {
+        switch consistency {
+        case .linearizable: linearizableQueries
+        case .lease: leaseQueries
+        case .local: localQueries
+        default: nil
+        }
+    }
+
+    func writes(_ method: Method) -> Lane? { writes.first { $0.method.id == method.id } }
 }
 
-/// Holds the tasks whose calls wait for a batch or are in one, and continues each of them once.
-final class Lane: Sendable {
+/// Holds the callers whose calls wait for a batch or are in one, and continues each of them once.
+package final class Lane: Sendable {
     typealias Rules = LaneRules<Call>
 
-    enum Outcome: Sendable {
+    package enum Outcome: Sendable {
         case answered([UInt8])
         /// Nothing has happened, and the caller makes the call by itself.
         case alone
-        /// The caller continues as after a first attempt of its own. A command keeps its number.
-        case failed(CallRouter.FailedAttempt, SessionRequest?)
+        /// The caller continues as after a first attempt of its own. A command keeps its number. Indirect, so that the usual
+        /// outcome is cheap to copy.
+        indirect case failed(CallRouter.FailedAttempt, SessionRequest?)
         case cancelled(wasSent: Bool)
     }
 
+    enum Caller: Sendable {
+        case task(UnsafeContinuation<Outcome, Never>)
+        case completion(@Sendable (Outcome) -> Void)
+
+        var isTask: Bool { if case .task = self { true } else { false } }
+
+        func resume(returning outcome: Outcome) {
+            switch self {
+            case .task(let task): task.resume(returning: outcome)
+            case .completion(let completion): completion(outcome)
+            }
+        }
+    }
+
     final class Call: @unchecked Sendable {
-        // @unchecked: `task` is used under the lock of the lane.
-        /// Empty for a command.
+        // @unchecked: `caller` is used under the lock of the lane.
+        /// Empty except for a query.
         let name: String
         let bytes: [UInt8]
         let begun: Duration
-        fileprivate var task: UnsafeContinuation<Outcome, Never>?
+        fileprivate var caller: Caller?
 
         init(name: String = "", _ bytes: [UInt8], begun: Duration) {
-            (self.name, self.bytes, self.begun) = (name, bytes, begun)
+            self.name = name
+            self.bytes = bytes
+            self.begun = begun
         }
     }
 
-    /// Nil for commands.
-    let consistency: ReadConsistency?
+    let kind: LaneKind
+    /// The method of a call that goes alone.
+    let method: Method
     let rules: Locked<Rules>
     let timer = BatchTimer()
 
-    init(_ consistency: ReadConsistency?, attemptTimeout: Duration) {
-        self.consistency = consistency
-        rules = Locked(Rules(attemptTimeout: attemptTimeout))
+    init(_ kind: LaneKind, _ rules: Rules) {
+        self.kind = kind
+        method = kind.method
+        self.rules = Locked(rules)
     }
 
-    /// - Parameter send: gets the calls that leave because of this one.
-    func outcome(of call: Call, until deadline: Duration, send: (Rules.Departure) -> Void) async -> Outcome {
+    /// Returns whether the caller should make this call by itself. It must then call ``endBypass()``.
+    package func beginBypass(byteCount: Int, now: Duration) -> Bool {
+        rules.withLock { $0.beginBypass(byteCount: byteCount + kind.overheadBytes, now: now) }
+    }
+
+    package func endBypass() { rules.withLock { $0.endBypass() } }
+
+    /// Adds a call without a task. Only an outcome other than an answer may arrive before this method returns.
+    package func add(
+        _ request: [UInt8], begun: Duration, timeout: Duration, of router: CallRouter,
+        completion: @escaping @Sendable (Outcome) -> Void
+    ) {
+        let call = Call(request, begun: begun)
+        let departure = rules.withLock { add(call, of: .completion(completion), timeout, to: &$0) }
+        if let departure { BatchAttempt.send(departure, of: self, router) }
+    }
+
+    func outcome(of call: Call, timeout: Duration, of router: CallRouter) async -> Outcome {
         await withTaskCancellationHandler {
             await withUnsafeContinuation { task in
                 let (isAdded, departure) = rules.withLock { rules -> (Bool, Rules.Departure?) in
-                    guard !Task.isCancelled else { return (false, nil) }
-                    call.task = task
-                    let byteCount = call.bytes.count + call.name.utf8.count
-                    return (true, rules.add(call, byteCount: byteCount, deadline: deadline, now: call.begun))
+                    Task.isCancelled ? (false, nil) : (true, add(call, of: .task(task), timeout, to: &rules))
                 }
                 if !isAdded { task.resume(returning: .cancelled(wasSent: false)) }
-                if let departure { send(departure) }
+                if let departure { BatchAttempt.send(departure, of: self, router) }
             }
         } onCancel: {
-            let (task, wasWaiting) = rules.withLock { rules in (call.task.take(), rules.remove { $0 === call }) }
-            task?.resume(returning: .cancelled(wasSent: !wasWaiting))
+            let (caller, wasWaiting) = rules.withLock { rules in (call.caller.take(), rules.remove { $0 === call }) }
+            caller?.resume(returning: .cancelled(wasSent: !wasWaiting))
         }
     }
 
-    /// Returns the task of each call, which the caller must continue; nil for one that was cancelled.
-    func takeTasks(of calls: ArraySlice<Call>) -> [UnsafeContinuation<Outcome, Never>?] {
-        calls.isEmpty ? [] : rules.withLock { _ in calls.map { $0.task.take() } }
+    private func add(_ call: Call, of caller: Caller, _ timeout: Duration, to rules: inout Rules) -> Rules.Departure? {
+        call.caller = caller
+        let byteCount = call.bytes.count + call.name.utf8.count + kind.overheadBytes
+        return rules.add(call, byteCount: byteCount, deadline: call.begun + timeout, now: call.begun)
+    }
+
+    /// Returns the caller of each call, which must then be continued; nil for one that was cancelled.
+    func takeCallers(of calls: ArraySlice<Call>) -> [Caller?] {
+        calls.isEmpty ? [] : rules.withLock { _ in calls.map { $0.caller.take() } }
     }
 
     func sendAlone(_ calls: ArraySlice<Call>) {
-        for task in takeTasks(of: calls) { task?.resume(returning: .alone) }
+        for caller in takeCallers(of: calls) { caller?.resume(returning: .alone) }
     }
 }

@@ -1,10 +1,20 @@
 /// Decides which calls for one group travel together, and when. Pure.
 ///
-/// While few calls are on their way, the next one leaves at once. Otherwise it waits until a batch ends, or the waiting
-/// calls fill one. A call that does not fit leaves alone, and the lane does not wait for it.
+/// While few calls are on their way, the next one leaves at once. Otherwise it waits as ``Pace`` says, or until the waiting
+/// calls fill a batch. A call that does not fit leaves alone, and the lane does not wait for it.
 ///
-/// Invariant: no call waits, here or for its batch, beyond its deadline. So only batches need a timer.
+/// Invariant: no call waits, here or for its batch, beyond its deadline, or ``deadlineTolerance`` after it if it cannot be
+/// repeated. So only batches need a timer.
 struct LaneRules<Call: Sendable> {
+    /// What a call waits for.
+    enum Pace {
+        /// The end of a batch. A program's calls are spread over many groups, so that few of them arrive together.
+        case rounds
+        /// The next turn of the connection's thread, for which a single call would wait too. Writes of keys may not be safe
+        /// to repeat, and then their batch waits for a silent node until its deadline. No call may be stuck behind it.
+        case turns
+    }
+
     struct Batch {
         let number: Int
         let calls: [Call]
@@ -18,6 +28,8 @@ struct LaneRules<Call: Sendable> {
     struct Departure {
         var batch: Batch?
         var alone: [Call] = []
+        /// Whether ``LaneRules/depart(_:)`` must be called in the next turn of the connection's thread.
+        var needsTurn = false
     }
 
     enum End {
@@ -28,39 +40,95 @@ struct LaneRules<Call: Sendable> {
         case unsupported
     }
 
-    static var maximumCallBytes: Int { 16 << 10 }
-    /// A batch with so many bytes is full.
-    static var fullBytes: Int { 32 << 10 }
+    private struct Waiting {
+        let call: Call
+        let byteCount: Int
+        let deadline: Duration
+    }
+
+    private struct Sent {
+        let number: Int
+        let count: Int
+        let deadline: Duration
+    }
+
+    /// Batches save little for fewer calls than this.
+    static var busyCount: Int { 4 }
     /// For how long calls go alone after ``End/unsupported``.
     static var pause: Duration { .seconds(30) }
+    /// By how much the deadlines in a batch may differ if its calls cannot be repeated.
+    static var deadlineTolerance: Duration { .milliseconds(10) }
+    /// With so many calls in batches, further ones bypass the lane, so that the connection's limit of calls makes them wait.
+    static var maximumSentCount: Int { 2048 }
 
     /// That of the last connection.
     var roundTrip = Duration.zero
-    private let attemptTimeout: Duration
-    private var waiting: [(call: Call, byteCount: Int, deadline: Duration)] = []
+    private let pace: Pace
+    private let attemptTimeout: Duration?
+    private var waiting: [Waiting] = []
     private var waitingBytes = 0
-    private var sent: [(number: Int, count: Int, deadline: Duration)] = []
+    /// The deadlines with which a call can join the waiting ones; nil for any.
+    private var sharedDeadlines: ClosedRange<Duration>?
+    private var sent: [Sent] = []
     private var sentCount = 0
+    private var bypassCount = 0
     private var lastNumber = 0
     private var pausedUntil = Duration.zero
 
-    init(attemptTimeout: Duration) { self.attemptTimeout = attemptTimeout }
+    /// - Parameter attemptTimeout: nil if the calls cannot be repeated, so that their only attempt gets all their time. That
+    ///   needs ``Pace/turns``.
+    init(_ pace: Pace = .rounds, attemptTimeout: Duration?) {
+        self.pace = pace
+        self.attemptTimeout = attemptTimeout
+    }
 
     var waitingCount: Int { waiting.count }
 
-    /// Waiting costs up to a round trip, and saves little for a few calls.
-    private var sendsAtOnce: Bool { sentCount < (roundTrip < .milliseconds(10) ? 4 : 64) }
+    var maximumCallBytes: Int { pace == .rounds ? 16 << 10 : WriteBatchRequest.maximumRequestBytes }
 
-    /// Returns nil if the call waits.
+    /// A batch with so many bytes is full. One of writes stays below 16 KiB, above which it would queue with large requests.
+    private var fullBytes: Int { pace == .rounds ? 32 << 10 : 12_000 }
+
+    /// Waiting for a round costs up to a round trip, so more calls leave at once if that is long.
+    private var sendsAtOnce: Bool {
+        pace == .rounds && (sentCount < Self.busyCount || sentCount < 64 && roundTrip >= .milliseconds(10))
+    }
+
+    private func takes(byteCount: Int, now: Duration) -> Bool { byteCount <= maximumCallBytes && now >= pausedUntil }
+
+    /// Returns whether a call should go alone without entering the lane, which is cheaper than a batch of one. It then counts
+    /// as on its way until ``endBypass()``.
+    mutating func beginBypass(byteCount: Int, now: Duration) -> Bool {
+        let isBusy = !waiting.isEmpty || sentCount + bypassCount >= Self.busyCount
+        if isBusy, sentCount < Self.maximumSentCount, takes(byteCount: byteCount, now: now) { return false }
+        bypassCount += 1
+        return true
+    }
+
+    mutating func endBypass() { bypassCount -= 1 }
+
+    /// Returns nil if the call waits, and there is nothing to do.
     mutating func add(_ call: Call, byteCount: Int, deadline: Duration, now: Duration) -> Departure? {
-        let sendsAtOnce = sendsAtOnce
-        guard byteCount <= Self.maximumCallBytes, now >= pausedUntil,
-            sendsAtOnce || sent.allSatisfy({ $0.deadline <= deadline })
-        else { return Departure(alone: [call]) }
-        waiting.append((call, byteCount, deadline))
+        guard takes(byteCount: byteCount, now: now), canWait(until: deadline) else { return Departure(alone: [call]) }
+        let earlier = sharedDeadlines?.contains(deadline) == false ? depart(now) : nil
+        waiting.append(Waiting(call: call, byteCount: byteCount, deadline: deadline))
         waitingBytes += byteCount
-        let isFull = waitingCount >= ClientMethods.maximumBatchCount || waitingBytes >= Self.fullBytes
+        if pace == .turns, waitingCount == 1 {
+            if attemptTimeout == nil {
+                // Threads may arrive here in another order than they have read the clock.
+                let earliest = deadline - .milliseconds(1)
+                sharedDeadlines = earliest...earliest + Self.deadlineTolerance
+            }
+            var departure = earlier ?? Departure()
+            departure.needsTurn = true
+            return departure
+        }
+        let isFull = waitingCount >= ClientMethods.maximumBatchCount || waitingBytes >= fullBytes
         return sendsAtOnce || isFull ? depart(now) : nil
+    }
+
+    private func canWait(until deadline: Duration) -> Bool {
+        pace == .turns || sendsAtOnce || sent.allSatisfy { $0.deadline <= deadline }
     }
 
     mutating func end(_ number: Int, _ end: End, now: Duration) -> Departure {
@@ -80,25 +148,28 @@ struct LaneRules<Call: Sendable> {
         return true
     }
 
-    /// A batch ends at the earliest deadline of its calls. So a call with less than half the time of others goes alone.
-    private mutating func depart(_ now: Duration) -> Departure {
+    /// Lets all waiting calls leave.
+    ///
+    /// A batch of repeatable calls ends at their earliest deadline. So a call with less than half the time of others goes alone.
+    mutating func depart(_ now: Duration) -> Departure {
         guard let latest = waiting.lazy.map(\.deadline).max() else { return Departure() }
         defer { clear() }
-        var deadline = min(latest, now + attemptTimeout)
+        var deadline = attemptTimeout.map { min(latest, now + $0) } ?? latest
         let earliest = now + max((deadline - now) / 2, .nanoseconds(1))
-        var (calls, alone): ([Call], [Call]) = ([], [])
+        var calls: [Call] = []
+        var alone: [Call] = []
         calls.reserveCapacity(waiting.count)
         for item in waiting {
             if item.deadline < earliest {
                 alone.append(item.call)
             } else {
                 calls.append(item.call)
-                deadline = min(deadline, item.deadline)
+                if attemptTimeout != nil { deadline = min(deadline, item.deadline) }
             }
         }
         guard !calls.isEmpty else { return Departure(alone: alone) }
         lastNumber += 1
-        sent.append((lastNumber, calls.count, deadline))
+        sent.append(Sent(number: lastNumber, count: calls.count, deadline: deadline))
         sentCount += calls.count
         return Departure(
             batch: Batch(number: lastNumber, calls: calls, deadline: deadline, lastDeadline: latest), alone: alone)
@@ -107,5 +178,6 @@ struct LaneRules<Call: Sendable> {
     private mutating func clear() {
         waiting.removeAll(keepingCapacity: true)
         waitingBytes = 0
+        sharedDeadlines = nil
     }
 }

@@ -59,7 +59,7 @@ package final class CallRouter: Sendable {
         self.random = random
         self.executor = executor
         isOfGroup = parent != nil
-        lanes = Lanes(attemptTimeout: options.readAttemptTimeout)
+        lanes = Lanes(options, isOfGroup: parent != nil)
         let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
         self.directory = directory
         leaderSearch = LeaderSearch(on: executor, sharing: parent?.leaderSearch)

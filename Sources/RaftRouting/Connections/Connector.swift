@@ -57,6 +57,12 @@ package protocol DirectChannel: AnyObject, Sendable {
     func call(
         _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void)
+    /// Runs `work` once the thread of the connection has finished what it is doing now.
+    func inNextTurn(_ work: @escaping @Sendable () -> Void)
+}
+
+extension DirectChannel {
+    package func inNextTurn(_ work: @escaping @Sendable () -> Void) { work() }
 }
 
 extension RPCConnection: Channel, DirectChannel {

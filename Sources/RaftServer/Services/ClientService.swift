@@ -51,9 +51,8 @@ final class ClientService: Sendable {
 
     var table: ServiceTable {
         var table = ServiceTable()
-        table.register(ClientMethods.put) { self.answering($0, self.put) }
-        table.register(ClientMethods.delete) { self.answering($0, self.delete) }
-        table.register(ClientMethods.compareAndSwap) { self.answering($0, self.compareAndSwap) }
+        for method in WriteBatchRequest.methods { table.register(method) { self.writeKey($0) } }
+        table.register(ClientMethods.writeBatch) { self.answering($0, self.writeBatch) }
         table.register(ClientMethods.get) { self.answering($0, self.get) }
         table.register(ClientMethods.range) { self.answering($0, self.range) }
         table.register(ClientMethods.query) { self.answering($0, self.query) }
@@ -77,6 +76,16 @@ final class ClientService: Sendable {
 
     // MARK: Writes
 
+    /// Serves a call of one of `WriteBatchRequest.methods`, which has arrived alone or in a batch.
+    func writeKey(_ call: ServerCall) {
+        switch call.method.id {
+        case ClientMethods.put.id: answering(call, put)
+        case ClientMethods.delete.id: answering(call, delete)
+        case ClientMethods.compareAndSwap.id: answering(call, compareAndSwap)
+        default: call.fail(RPCStatus(.unimplemented, "\(call.method.name) writes no key"))
+        }
+    }
+
     private func put(_ call: ServerCall) throws(RPCStatus) {
         guard !putPlainly(call) else { return }
         let request = try PutRequest(decoding: call.request)
@@ -98,24 +107,29 @@ final class ClientService: Sendable {
     private func putPlainly(_ call: ServerCall) -> Bool {
         guard call.request.count <= LargeWrites.smallBytes, !published.isRestricted else { return false }
         let put = call.request.withUnsafeBytes { bytes -> (payload: [UInt8], forwards: Bool)? in
-            guard let (key, value, forwards) = PutRequest.fields(ofPlain: bytes),
-                (1...KeyValueLimits.maximumKeyBytes).contains(key.count), value.count <= maximumValueBytes
+            guard let (key, value, forwards) = PutRequest.fields(ofPlain: bytes), fitsPlainPut(key: key, value: value)
             else { return nil }
             return (StoreCommand.encodedPut(key: key, value: value), forwards)
         }
         guard let put else { return false }
         var options = ProposalOptions(call, forwards: put.forwards)
         options.trace = call.span?.context
-        node.propose(payload: put.payload, options: options) { result in
-            if case .success(let output) = result, let bytes = Self.encodePut(output) { return call.respond(bytes) }
-            self.answering(call) { call throws(RPCStatus) in
-                let request = try PutRequest(decoding: call.request)
-                self.settle(
-                    result, of: .put(key: request.key, value: request.value),
-                    WriteContext(call, nil, request.forwards), isNamed: false, Self.encodePut)
-            }
-        }
+        node.propose(payload: put.payload, options: options) { self.answer(plainPut: call, $0) }
         return true
+    }
+
+    func fitsPlainPut(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> Bool {
+        (1...KeyValueLimits.maximumKeyBytes).contains(key.count) && value.count <= maximumValueBytes
+    }
+
+    func answer(plainPut call: ServerCall, _ result: Result<KeyValueOutput, RaftError>) {
+        if case .success(let output) = result, let bytes = Self.encodePut(output) { return call.respond(bytes) }
+        answering(call) { call throws(RPCStatus) in
+            let request = try PutRequest(decoding: call.request)
+            settle(
+                result, of: .put(key: request.key, value: request.value), WriteContext(call, nil, request.forwards),
+                isNamed: false, Self.encodePut)
+        }
     }
 
     private func delete(_ call: ServerCall) throws(RPCStatus) {

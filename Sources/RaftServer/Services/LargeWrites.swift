@@ -1,11 +1,12 @@
 internal import Raft
+internal import RaftProtocol
 internal import RaftTransport
 
 /// Lets only a few large writes into the log at a time. Entries are applied in order, so a small write would otherwise wait
 /// for all of them. The others wait here, where identities and their connections take turns.
 final class LargeWrites: Sendable {
-    /// Writes up to this size never wait.
-    static let smallBytes = 4 << 10
+    /// Writes up to this size never wait. That includes all writes in batches.
+    static let smallBytes = WriteBatchRequest.maximumRequestBytes
     /// The size of the large writes without a result; the last one may exceed it.
     static let windowBytes = 2 << 20
     /// A long round trip adds what is on its way at this rate, so that the window does not limit a long link.

@@ -26,6 +26,7 @@ struct AuthorisationTests {
         "raft.client.v1.KeyValue/ListLeases": [.client, .clientRead],
         "raft.client.v1.KeyValue/LeaseStatus": [.client, .clientRead],
         "raft.client.v1.KeyValue/AccessStatus": [.client, .clientRead],
+        "raft.client.v1.KeyValue/WriteBatch": [.client],
         "raft.client.v1.KeyValue/Query": [.client, .clientRead],
         "raft.client.v1.KeyValue/WatchWithOptions": [.client, .clientRead],
         "raft.client.v1.KeyValue/AwaitCopies": [.client], "raft.client.v1.KeyValue/ReportWrites": [.client],

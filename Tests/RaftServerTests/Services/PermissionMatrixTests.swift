@@ -40,6 +40,9 @@ struct PermissionMatrixTests {
 
     private static var nativeRules: [String: Rule] {
         func plain(_ bytes: [UInt8]) -> Request { .native { _ in bytes } }
+        func batch(_ method: RaftTransport.Method, _ request: [UInt8]) -> Request {
+            plain(WriteBatchRequest(method, requests: [request[...], request[...]]).encoded())
+        }
         func txn(_ make: @escaping (UInt64) -> NestedTransaction) -> [Request] {
             [
                 .native { TxnRequest(KeyValueTransaction(make($0)), forwards: true).encoded() },
@@ -71,6 +74,10 @@ struct PermissionMatrixTests {
                         CompareAndSwapRequest(key: $0, expectation: .value(secret), value: [1], forwards: true)
                             .encoded())
                 }),
+            "WriteBatch": .keys([
+                batch(ClientMethods.put, PutRequest(key: key, value: [1], forwards: true).encoded()),
+                batch(ClientMethods.delete, DeleteRequest(key: key, forwards: true).encoded()),
+            ]),
             "Get": .keys([.local, .linearizable].map { plain(GetRequest(key: key, consistency: $0).encoded()) }),
             "Range": .keys([
                 plain(RangeRequest(from: prefix.from, upTo: prefix.upTo, limit: 0, consistency: .local).encoded())

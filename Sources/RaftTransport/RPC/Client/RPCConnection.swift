@@ -131,6 +131,9 @@ public final class RPCConnection: Sendable {
         }
     }
 
+    /// Runs `work` on the connection's event loop, after what that is doing now.
+    package func inNextTurn(_ work: @escaping @Sendable () -> Void) { channel.eventLoop.execute(work) }
+
     private func begin(_ call: ClientCall, _ outbox: Outbox) {
         guard !outbox.post(.call(call)) else { return }
         channel.eventLoop.execute { call.complete(.failure(outbox.failure)) }

@@ -22,6 +22,7 @@ public final class ServerCall: Sendable {
     private let hasReleasedSlot = Atomic<Bool>(false)
     private let batchCount = Atomic(1)
     private let batchFailures = AtomicLazyReference<Failures>()
+    private let batchMethod = AtomicLazyReference<BatchMethod>()
     /// The call that arrived, if this one was made from it. Answering this call answers that one.
     private let original: ServerCall?
     /// The span of this call, if it is traced. It ends with the answer.
@@ -111,6 +112,46 @@ public final class ServerCall: Sendable {
         }
     }
 
+    /// Makes ordinary calls of the requests in a batch, with its caller and its deadline.
+    package struct Splitter: Sendable {
+        private let batch: ServerCall
+        private let method: Method
+        private let outbox: Outbox
+
+        /// - Parameter take: gets each answer to such a call, on the thread that gives it.
+        package init(
+            _ batch: ServerCall, into method: Method,
+            take: @escaping @Sendable (_ position: Int, Result<[UInt8], RPCStatus>) -> Void
+        ) {
+            self.batch = batch
+            self.method = method
+            outbox = Outbox { command in
+                guard case .answer(let call, let answer) = command else { return false }
+                take(Int(call.stream), answer)
+                return true
+            }
+        }
+
+        package func call(at position: Int, _ request: [UInt8]) -> ServerCall {
+            ServerCall(method, request: request, at: position, in: batch, outbox)
+        }
+    }
+
+    private init(_ method: Method, request: [UInt8], at position: Int, in batch: ServerCall, _ outbox: Outbox) {
+        share = nil
+        original = nil
+        // A trace shows the steps of one call.
+        span = position == 0 ? batch.span : nil
+        isForwarded = batch.isForwarded
+        self.method = method
+        principal = batch.principal
+        self.request = request
+        stream = UInt32(position)
+        self.outbox = outbox
+        timeout = batch.timeout
+        deadline = batch.deadline
+    }
+
     var wireVersion: WireVersion { outbox.wireVersion }
 
     deinit { releaseSlot() }
@@ -131,6 +172,20 @@ public final class ServerCall: Sendable {
         guard count > 1 else { return }
         if let share, !share.take(count - 1) { throw share.refusal }
         batchCount.store(count, ordering: .relaxed)
+    }
+
+    private final class BatchMethod: Sendable {
+        let method: Method
+        init(_ method: Method) { self.method = method }
+    }
+
+    /// The method under which the metrics count this call.
+    var countedMethod: Method { batchMethod.load()?.method ?? method }
+
+    /// Makes the calls of a batch count under their own method in the metrics. Call it before the answer.
+    package func count(under method: Method) {
+        if let original { return original.count(under: method) }
+        _ = batchMethod.storeIfNil(BatchMethod(method))
     }
 
     private final class Failures: Sendable {

@@ -22,7 +22,8 @@ final class ServerSide: ConnectionSide {
     private var retiring: String?
     /// When the last call arrived or was answered.
     private var lastUse = NIODeadline.now()
-    private var answerCount = 0
+    /// The calls that were answered since one was timed.
+    private var untimedCount = 0
 
     /// - Parameters:
     ///   - share: the caller's quota over all of its connections; nil for no limit.
@@ -66,7 +67,7 @@ final class ServerSide: ConnectionSide {
             switch open.remove(stream) {
             case .call(let call):
                 call.cancel()
-                metrics?.ended(call.method, .cancelled, count: call.callCount)
+                metrics?.ended(call.countedMethod, .cancelled, count: call.callCount)
                 abandoned.insert(stream)
                 call.answerMemory?.cancel(stream)
             case .stream(let rpc):
@@ -177,16 +178,17 @@ final class ServerSide: ConnectionSide {
             let code: RPCStatus.Code = if case .failure(let status) = result { status.code } else { .ok }
             var count = call.callCount
             if code == .ok, let failures = call.failureCodes {
-                for failure in failures { metrics?.ended(call.method, failure) }
+                for failure in failures { metrics?.ended(call.countedMethod, failure) }
                 count -= failures.count
             }
-            if count > 0 { metrics?.ended(call.method, code, count: count) }
-            answerCount &+= 1
+            if count > 0 { metrics?.ended(call.countedMethod, code, count: count) }
+            untimedCount += call.callCount
             // The last use is only needed while nothing is open.
-            if open.isEmpty || answerCount % TransportMetrics.callsPerTiming == 0 {
+            if open.isEmpty || untimedCount >= TransportMetrics.callsPerTiming {
+                untimedCount = 0
                 lastUse = .now()
                 if code == .ok, count > 0, let arrival = call.arrival {
-                    metrics?.took(call.method, .nanoseconds((lastUse - arrival).nanoseconds))
+                    metrics?.took(call.countedMethod, .nanoseconds((lastUse - arrival).nanoseconds))
                 }
             }
             answer(call.stream, result, connection)
@@ -248,7 +250,7 @@ final class ServerSide: ConnectionSide {
             switch item {
             case .call(let call):
                 call.cancel()
-                metrics?.ended(call.method, code, count: call.callCount)
+                metrics?.ended(call.countedMethod, code, count: call.callCount)
             case .stream(let stream):
                 metrics?.ended(stream.method, code)
                 stream.markEnded()?.streamEnded(RPCStatus(.unavailable, reason), on: stream)

@@ -180,6 +180,7 @@ enum ClientTargets {
         Kind(
             BatchResponse.self, BatchResponse(results: [.success([1]), .failure(RPCStatus(refusing: "no"))], rest: 7)),
         Kind(ReadRestRequest.self, ReadRestRequest(rest: 7)),
+        Kind(WriteBatchRequest.self, WriteBatchRequest(ClientMethods.put, requests: [[10, 1, 2], []])),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -321,6 +322,7 @@ extension ProposeBatchRequest: ClientMessage {}
 extension AskBatchRequest: ClientMessage {}
 extension BatchResponse: ClientMessage {}
 extension ReadRestRequest: ClientMessage {}
+extension WriteBatchRequest: ClientMessage {}
 extension AwaitCopiesRequest: ClientMessage {}
 extension InGroupRequest: ClientMessage {}
 extension ListGroupsRequest: ClientMessage {}

@@ -1,0 +1,79 @@
+internal import Raft
+internal import RaftTransport
+
+/// The calls that a lane carries, and their messages, alone and in a batch. Pure.
+enum LaneKind: Sendable {
+    /// A call is a program's command, and its result is the output.
+    case commands
+    /// A call is a program's query, and its result is the answer.
+    case queries(ReadConsistency)
+    /// A call is a request of this method without its session, and its result is the response.
+    case writes(Method)
+
+    var isRead: Bool { if case .queries = self { true } else { false } }
+
+    var needsLeader: Bool { if case .queries(.local) = self { false } else { true } }
+
+    /// What counts towards the size of a call besides its own bytes.
+    var overheadBytes: Int { if case .writes = self { WriteBatchRequest.overheadBytes } else { 0 } }
+
+    // MARK: Single calls
+
+    /// Every release has this method.
+    var method: Method {
+        switch self {
+        case .commands: ClientMethods.propose
+        case .queries: ClientMethods.ask
+        case .writes(let method): method
+        }
+    }
+
+    func request(for call: Lane.Call, in session: SessionRequest?) -> [UInt8] {
+        switch self {
+        case .commands: ProposeRequest(command: call.bytes, session: session, forwards: false).encoded()
+        case .queries(let consistency):
+            AskRequest(name: call.name, query: call.bytes, consistency: consistency).encoded()
+        case .writes: WriteBatchRequest.adding(session, to: call.bytes)
+        }
+    }
+
+    func result(in response: [UInt8]) throws(RPCStatus) -> [UInt8] {
+        switch self {
+        case .commands: try ProposeResponse(decoding: response).output
+        case .queries: try AskResponse(decoding: response).answer
+        case .writes: response
+        }
+    }
+
+    /// No caller of a lane uses the index of an answer.
+    func response(with result: [UInt8]) -> [UInt8] {
+        switch self {
+        case .commands: ProposeResponse(output: result).encoded()
+        case .queries: AskResponse(answer: result, index: 0).encoded()
+        case .writes: result
+        }
+    }
+
+    // MARK: Batches
+
+    var batchMethod: Method {
+        switch self {
+        case .commands: ClientMethods.proposeBatch
+        case .queries: ClientMethods.askBatch
+        case .writes: ClientMethods.writeBatch
+        }
+    }
+
+    /// - Parameter sessions: one for each call, or none.
+    func batchRequest(for calls: ArraySlice<Lane.Call>, in sessions: [SessionRequest]) -> [UInt8] {
+        switch self {
+        case .commands: ProposeBatchRequest(commands: calls.map { $0.bytes[...] }, sessions: sessions).encoded()
+        case .queries(let consistency):
+            AskBatchRequest(names: calls.map(\.name), queries: calls.map(\.bytes), consistency: consistency).encoded()
+        case .writes(let method) where sessions.isEmpty:
+            WriteBatchRequest(method, requests: calls.map { $0.bytes[...] }).encoded()
+        case .writes(let method):
+            WriteBatchRequest(method, requests: zip(calls, sessions).map { request(for: $0, in: $1)[...] }).encoded()
+        }
+    }
+}

@@ -1,0 +1,90 @@
+internal import Raft
+internal import RaftClient
+internal import RaftKeyValue
+internal import RaftKeyValueModel
+internal import RaftTransport
+
+// Batches of writes. Plain puts become one proposal, and are answered together if all succeed. In every other case each
+// write becomes an ordinary call, so that it is checked, recorded and refused by the same code as one that arrives alone.
+
+extension ClientService {
+    func writeBatch(_ call: ServerCall) throws(RPCStatus) {
+        let batch = try WriteBatchRequest(decoding: call.request)
+        call.count(under: batch.method)
+        try call.count(as: batch.requests.count)
+        guard var commands = plainPuts(in: batch, byteCount: call.request.count) else {
+            for write in BatchResults.split(call, batch) { writeKey(write) }
+            return
+        }
+        commands[0].trace = call.span?.context
+        // The outputs are read as values, and never encoded.
+        node.propose(commands, options: ProposalOptions(call, forwards: false), encode: { _ in .success([]) }) {
+            replies in
+            if let response = Self.response(toPuts: replies) { return call.respond(response) }
+            for (write, reply) in zip(BatchResults.split(call, batch), replies) {
+                self.answer(plainPut: write, reply.result)
+            }
+        }
+    }
+
+    /// Returns nil unless all writes are valid puts that need no session, no permission and no forwarding.
+    private func plainPuts(in batch: WriteBatchRequest, byteCount: Int) -> [EncodedCommand]? {
+        guard batch.method.id == ClientMethods.put.id, !published.isRestricted else { return nil }
+        var buffer = JoinedMessages(count: batch.requests.count, byteCount: byteCount)
+        for request in batch.requests {
+            let isPlain = request.withUnsafeBytes { bytes in
+                guard let put = PutRequest.fields(ofPlain: bytes), !put.forwards,
+                    fitsPlainPut(key: put.key, value: put.value)
+                else { return false }
+                buffer.append { StoreCommand.writePut(key: put.key, value: put.value, to: &$0) }
+                return true
+            }
+            guard isPlain else { return nil }
+        }
+        return buffer.map { EncodedCommand(slice: $0, requiredVersion: 0, session: nil) }
+    }
+
+    /// Returns nil unless all puts have succeeded.
+    private static func response(toPuts replies: [EncodedReply]) -> [UInt8]? {
+        var buffer = JoinedMessages(count: replies.count, byteCount: 12 * replies.count)
+        for reply in replies {
+            guard case .done(let revision, let previous)? = reply.output else { return nil }
+            buffer.append { PutResult(revision: revision, previousRevision: previous).write(to: &$0) }
+        }
+        return BatchResponse.encode(buffer.map { .success($0) }, rest: 0)
+    }
+}
+
+/// Messages in one buffer, which saves an allocation for each.
+private struct JoinedMessages {
+    private var writer: WireWriter
+    private var ranges: [Range<Int>] = []
+
+    /// The arguments only reserve memory.
+    init(count: Int, byteCount: Int) {
+        writer = WireWriter(capacity: byteCount)
+        ranges.reserveCapacity(count)
+    }
+
+    mutating func append(_ write: (inout WireWriter) -> Void) {
+        let start = writer.bytes.count
+        write(&writer)
+        ranges.append(start..<writer.bytes.count)
+    }
+
+    func map<Value>(_ make: (ArraySlice<UInt8>) -> Value) -> [Value] { ranges.map { make(writer.bytes[$0]) } }
+}
+
+extension EncodedReply {
+    fileprivate var output: KeyValueOutput? {
+        guard case .unencoded(let output) = self else { return nil }
+        return output.value(as: KeyValueOutput.self)
+    }
+
+    /// For a command without a session that was not forwarded: only the replies of others are stored.
+    fileprivate var result: Result<KeyValueOutput, RaftError> {
+        if let output { return .success(output) }
+        if case .failure(let error) = self { return .failure(error) }
+        return .failure(RaftError(.replyDropped, "the write was applied, but its result is lost", outcome: .unknown))
+    }
+}

@@ -1,0 +1,103 @@
+import Raft
+import RaftClient
+import RaftKeyValue
+import RaftTransport
+import TestSupport
+import Testing
+
+@testable import RaftServer
+
+@Suite("Batches of writes at the server", .live, .timeLimit(.minutes(20)))
+struct WriteBatchTests {
+    private typealias Answer = BatchResults.Answer
+
+    private func put(_ key: String, in session: SessionRequest? = nil) -> [UInt8] {
+        PutRequest(key: Array(key.utf8), value: [1], session: session).encoded()
+    }
+
+    private func send(_ requests: [[UInt8]], as method: Method = ClientMethods.put, to lab: EtcdLab) async throws
+        -> [Answer]
+    {
+        let batch = WriteBatchRequest(method, requests: requests.map { $0[...] })
+        return try BatchResponse(decoding: await lab.call(ClientMethods.writeBatch, batch.encoded(), by: "a")).results
+    }
+
+    private func codes(_ answers: [Answer]) -> [RPCStatus.Code] {
+        answers.map { if case .failure(let status) = $0 { status.code } else { .ok } }
+    }
+
+    @Test("Each write has its own revision, limits, permission and session")
+    func ownResults() async throws {
+        let lab = try await EtcdLab()
+        let puts = try await send([put("a"), put("b"), put("a")], to: lab).map { try PutResult(decoding: $0.get()) }
+        #expect(puts.map(\.previousRevision) == [nil, nil, puts[0].revision] && Set(puts.map(\.revision)).count == 3)
+
+        let mixed = try await send([put(""), put(String(repeating: "k", count: 600)), [0xFF], put("c")], to: lab)
+        #expect(codes(mixed) == [.invalidArgument, .ok, .invalidArgument, .ok])
+
+        let delete = DeleteRequest(key: Array("b".utf8)).encoded()
+        let deleted = try await send([delete, delete], as: ClientMethods.delete, to: lab)
+        #expect(try deleted.map { try DeleteResult(decoding: $0.get()).previousRevision } == [puts[1].revision, nil])
+
+        try await lab.change(.setPrefix(user: "a", Array("a/".utf8), .readWrite), .enforce(true))
+        #expect(codes(try await send([put("a/1"), put("b/1"), put("a/2")], to: lab)) == [.ok, .permissionDenied, .ok])
+
+        let session = try await lab.registerSession(of: "a")
+        let once = [1, 2].map { put("a/3", in: SessionRequest(session: session, sequence: $0, lowestUnanswered: 1)) }
+        let first = try await send(once, to: lab)
+        #expect(try await send(once, to: lab) == first)
+        #expect(try await lab.call(ClientMethods.put, once[1], by: "a") == first[1].get())
+        await lab.stop()
+    }
+
+    @Test("A follower tells each write that it had no effect")
+    func follower() async throws {
+        let labs = try await EtcdLab.pair()
+        let answers = try await send([put("a"), put("b")], to: labs[1])
+        #expect(answers.count == 2)
+        for answer in answers {
+            let status = #expect(throws: RPCStatus.self) { try answer.get() }
+            #expect(status?.detail?.kind == .notLeader && status?.detail?.outcome == .nothingHappened)
+        }
+        for lab in labs { await lab.stop() }
+    }
+
+    @Test("A batch that is empty, too long, of another method or with a large write is refused as a whole")
+    func malformed() {
+        let large = ArraySlice<UInt8>(repeating: 0, count: WriteBatchRequest.maximumRequestBytes + 1)
+        let batches = [
+            WriteBatchRequest(ClientMethods.put, requests: []),
+            WriteBatchRequest(ClientMethods.put, requests: Array(repeating: [], count: 257)),
+            WriteBatchRequest(ClientMethods.writeBatch, requests: [[]]),
+            WriteBatchRequest(ClientMethods.put, requests: [[], large]),
+        ]
+        for batch in batches { #expect(throws: RPCStatus.self) { try WriteBatchRequest(decoding: batch.encoded()) } }
+    }
+
+    @Test("The metrics count each write of a batch under its own method")
+    func metrics() async throws {
+        let lab = try ServiceLab()
+        try await lab.withService(nil) { service, client in
+            _ = try await client.put([1], [0], timeout: .seconds(600))
+            func putCount() -> UInt64 { service.server.calls { $0 == ClientMethods.put }.answeredCount }
+            let before = putCount()
+            let connection = try await lab.connection(service)
+            let batch = WriteBatchRequest(ClientMethods.put, requests: ["a", "", "b"].map { put($0)[...] })
+            _ = try await connection.call(ClientMethods.writeBatch, batch.encoded(), timeout: .seconds(600))
+            #expect(putCount() == before + 2)
+            await connection.close()
+        }
+    }
+
+    @Test("Many concurrent writes of a client are each applied once")
+    func wholeWay() async throws {
+        try await ServiceLab().withService(nil) { _, client in
+            let first = try await client.put([1], [0], timeout: .seconds(600))
+            let puts = try await withThrowingTaskGroup(of: PutResult.self) { group in
+                for _ in 0..<300 { group.addTask { try await client.put([1], [0], timeout: .seconds(600)) } }
+                return try await group.reduce(into: [first]) { $0.append($1) }.sorted { $0.revision < $1.revision }
+            }
+            #expect(puts.dropFirst().compactMap(\.previousRevision) == puts.dropLast().map(\.revision))
+        }
+    }
+}
