@@ -16,7 +16,7 @@ public final class NodeService: Sendable {
     public let port: Int
     /// The port for metrics; nil if they are not served.
     public var metricsPort: Int? { base.shared.metricsPort }
-    private let base: NodeServer
+    let base: NodeServer
     private let node: RaftNode<KeyValueMachine>
     private let front: KeyValueFrontend
     private let loops: EventLoops

@@ -79,7 +79,7 @@ struct WriteBatchTests {
         let lab = try ServiceLab()
         try await lab.withService(nil) { service, client in
             _ = try await client.put([1], [0], timeout: .seconds(600))
-            func putCount() -> UInt64 { service.server.calls { $0 == ClientMethods.put }.answeredCount }
+            func putCount() -> UInt64 { service.base.shared.server.calls { $0 == ClientMethods.put }.answeredCount }
             let before = putCount()
             let connection = try await lab.connection(service)
             let batch = WriteBatchRequest(ClientMethods.put, requests: ["a", "", "b"].map { put($0)[...] })
