@@ -155,12 +155,13 @@ struct LaneRules<Call: Sendable> {
         guard let latest = waiting.lazy.map(\.deadline).max() else { return Departure() }
         defer { clear() }
         var deadline = attemptTimeout.map { min(latest, now + $0) } ?? latest
-        let earliest = now + max((deadline - now) / 2, .nanoseconds(1))
+        let longest = deadline
         var calls: [Call] = []
         var alone: [Call] = []
         calls.reserveCapacity(waiting.count)
         for item in waiting {
-            if item.deadline < earliest {
+            // This avoids the division of a `Duration`, which is slow.
+            if item.deadline <= now || item.deadline < longest && item.deadline - now < longest - item.deadline {
                 alone.append(item.call)
             } else {
                 calls.append(item.call)
