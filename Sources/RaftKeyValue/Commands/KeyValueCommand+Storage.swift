@@ -66,7 +66,9 @@ extension StoreCommand {
         return writer.bytes
     }
 
-    package static func writePut(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, to writer: inout WireWriter) {
+    package static func writePut(
+        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, to writer: inout WireWriter
+    ) {
         writer.put(1, Kind.put.rawValue)
         if !key.isEmpty { writer.put(element: 2, key) }
         if !value.isEmpty { writer.put(element: 3, value) }

@@ -18,8 +18,9 @@ extension ClientService {
         }
         commands[0].trace = call.span?.context
         // The outputs are read as values, and never encoded.
-        node.propose(commands, options: ProposalOptions(call, forwards: false), encode: { _ in .success([]) }) {
-            replies in
+        node.propose(commands, options: ProposalOptions(call, forwards: false)) { _ in
+            .success([])
+        } completion: { replies in
             if let response = Self.response(toPuts: replies) { return call.respond(response) }
             for (write, reply) in zip(BatchResults.split(call, batch), replies) {
                 self.answer(plainPut: write, reply.result)
