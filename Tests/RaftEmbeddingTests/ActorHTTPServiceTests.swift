@@ -79,6 +79,8 @@ struct ActorHTTPServiceTests {
             ("GET /actors HTTP/1.1\r\n\r\n", 200, #"[{"kind":"shelf","messages":["both","put"],"queries":["both"]}]"#),
             (post("shelf/a%2Fb+%00%c3%A9/put"), 200, #"put to shelf "a/b+\0é""#),
             (post("shelf/../put", "{}", ["content-type: Application/JSON; charset=utf-8"]), 200, #""..""#),
+            (post("shelf/%2E/put"), 200, #"shelf ".""#),
+            (post("shelf/%252F%3F/put"), 200, #"shelf "%2F?""#),
             (post("shelf/a/both"), 200, "message both"),
             (post("shelf/a/both?query&timeout=60"), 200, "query shelf/both"),
             (post("shelf/a/both?query="), 200, "query shelf/both"),
@@ -138,6 +140,18 @@ struct ActorHTTPServiceTests {
             #expect(answer.hasPrefix("HTTP/1.1 4") && answer.contains(#""reason":"\#(reason)""#), "\(reason)")
             lab.channel.embeddedEventLoop.advanceTime(by: .seconds(31))
             #expect(!lab.channel.isActive)
+        }
+    }
+
+    @Test("A path can name every id that a Swift client can, byte for byte")
+    func ids() throws {
+        let characters = (UInt8.min ... .max).map { String(Unicode.Scalar($0)) }
+        let longest = String(repeating: "/", count: 255)
+        for id in characters + ["..", "../a", "%2F", "a\0b", "\r\n", "\u{FEFF}a", "e\u{301}", "\u{301}", longest] {
+            let encoded = id.utf8.map { ($0 < 16 ? "%0" : "%") + String($0, radix: 16) }.joined()
+            let segments = try RequestTarget("/actors/shelf/\(encoded)/put").segments
+            try #require(segments.count == 4)
+            #expect(Array(segments[2].utf8) == Array(id.utf8))
         }
     }
 

@@ -3,11 +3,12 @@ internal import Synchronization
 /// Finds a program's code that does not return, and keeps it from stopping the other members.
 ///
 /// Code outside an entry, such as a query, would be repeated at each of them. So they are asked to refuse it for as long as
-/// it runs here, and they take over the clients and the leadership.
+/// it runs here. If it blocks the replica, they also take over the clients and the leadership.
 package final class HangWatch: Sendable {
     package struct Hang: Equatable, Sendable {
         package let cluster: String
         package let text: String
+        let blocksReplica: Bool
     }
 
     private struct Suspect {
@@ -32,7 +33,9 @@ package final class HangWatch: Sendable {
         var hang: Hang? {
             guard let (subject, entry) = finding, count >= HangWatch.hangCount else { return nil }
             let place = entry.map { " (entry \($0))" } ?? ""
-            return Hang(cluster: scope.traps.cluster, text: subject.after(.hang).report + place)
+            return Hang(
+                cluster: scope.traps.cluster, text: subject.after(.hang).report + place,
+                blocksReplica: scope.blocksReplica)
         }
     }
 
@@ -93,12 +96,12 @@ package final class HangWatch: Sendable {
             suspect.holds.append(number)
             traps.send(.hold(number: number, build: traps.ledger.build, subject)) { _ in }
         }
-        if suspect.count == Self.hangCount { traps.retire(because: subject.report) }
+        if suspect.count == Self.hangCount, suspect.scope.blocksReplica { traps.retire(because: subject.report) }
     }
 
     private func release(_ suspect: Suspect) {
         guard !suspect.holds.isEmpty else { return }
-        if suspect.count >= Self.hangCount { suspect.scope.traps.retire(because: nil) }
+        if suspect.count >= Self.hangCount, suspect.scope.blocksReplica { suspect.scope.traps.retire(because: nil) }
         for number in suspect.holds { suspect.scope.traps.withdraw(number) }
     }
 }

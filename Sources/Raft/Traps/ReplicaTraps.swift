@@ -55,15 +55,17 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// The calls and the names that this replica must not run.
     package var holds: [Trap] { ledger.listed.filter { $0.cluster == cluster || $0.subject.isName } }
 
+    private var hangs: [HangWatch.Hang] { ledger.hangs.all.filter { $0.cluster == cluster } }
+
     /// Why the replica does not serve.
     package var obstacles: [String] {
-        let hangs = ledger.hangs.all.filter { $0.cluster == cluster }.map(\.text)
-        return hangs + (wait.withLock { $0 }.map { [$0] } ?? [])
+        hangs.filter(\.blocksReplica).map(\.text) + (wait.withLock { $0 }.map { [$0] } ?? [])
     }
 
     /// What an operator should know.
     package var problems: [String] {
-        obstacles + (isWaiting ? [] : holds.map { "\($0.summary); see `raft held list`" })
+        let otherHangs = hangs.filter { !$0.blocksReplica }.map(\.text)
+        return obstacles + otherHangs + (isWaiting ? [] : holds.map { "\($0.summary); see `raft held list`" })
     }
 
     // MARK: Running the program's code
@@ -88,11 +90,15 @@ package final class ReplicaTraps: @unchecked Sendable {
     ///   - subject: called after a trap or during a hang, on any thread.
     ///   - refuse: answers the caller after a trap.
     ///   - isEverywhere: whether the other members may run the same code at this moment, as for a watched query.
+    ///   - blocksReplica: false if the replica can serve while the code hangs. Then only the call is held.
     package func run<Value, Failure>(
         _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, _ body: () throws(Failure) -> Value
+        isEverywhere: Bool = false, blocksReplica: Bool = true, progress: (any BatchProgress)? = nil,
+        _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let scope = TrapScope(self, refuse: refuse, isEverywhere: isEverywhere, progress: progress) {
+        let scope = TrapScope(
+            self, blocksReplica: blocksReplica, refuse: refuse, isEverywhere: isEverywhere, progress: progress
+        ) {
             (subject(), nil)
         }
         return try run(scope, mayHang: true, body)
@@ -316,10 +322,10 @@ extension ReplicaTraps? {
     /// Runs `body` in a scope if there is a ledger.
     package func run<Value, Failure>(
         _ subject: @escaping @Sendable () -> TrapSubject, refuse: (@Sendable (RaftError) -> Void)? = nil,
-        _ body: () throws(Failure) -> Value
+        blocksReplica: Bool = true, _ body: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
         guard let traps = self else { return try body() }
-        return try traps.run(subject, refuse: refuse, body)
+        return try traps.run(subject, refuse: refuse, blocksReplica: blocksReplica, body)
     }
 
     package func runOnState<Value>(_ subject: TrapSubject, _ body: () throws -> Value) throws -> Value {

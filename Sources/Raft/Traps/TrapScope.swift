@@ -18,6 +18,8 @@ package final class TrapScope: Sendable {
     private static let turnLength = Duration.seconds(3)
 
     private let isEverywhere: Bool
+    /// Whether other work of the replica waits for this code. Only then does it help that other members take over.
+    let blocksReplica: Bool
     let traps: ReplicaTraps
     let progress: (any BatchProgress)?
     private let find: @Sendable () -> Finding
@@ -34,11 +36,12 @@ package final class TrapScope: Sendable {
     private struct Part { let name: @Sendable () -> String }
 
     init(
-        _ traps: ReplicaTraps, isOnOneThread: Bool = true, command: FailedCommand? = nil,
+        _ traps: ReplicaTraps, isOnOneThread: Bool = true, blocksReplica: Bool = true, command: FailedCommand? = nil,
         refuse: (@Sendable (RaftError) -> Void)? = nil,
         isEverywhere: Bool = false, progress: (any BatchProgress)? = nil, find: @escaping @Sendable () -> Finding
     ) {
         self.isEverywhere = isEverywhere
+        self.blocksReplica = blocksReplica
         self.traps = traps
         self.command = command
         self.refuse = refuse
@@ -116,7 +119,7 @@ package final class TrapScope: Sendable {
         refuse?(trap.refusal)
         let turn = traps.turn.load(ordering: .relaxed)
         if isEverywhere, turn > 0 {
-            traps.retire(because: trap.summary)
+            if blocksReplica { traps.retire(because: trap.summary) }
             pause(Self.turnLength * turn)
         }
         traps.ledger.onTrap(())

@@ -64,7 +64,7 @@ package final class ActorExporter: Sendable {
             // Showing an actor runs the same code, so both share their holds.
             let subject = { @Sendable in ActorInspection.show(kind: request.kind, id: id.text).subject.from(caller) }
             if let held = traps?.refusal(of: subject()) { throw held }
-            return try traps.run(subject, refuse: refuse, body)
+            return try traps.run(subject, refuse: refuse, blocksReplica: false, body)
         }
     }
 

@@ -78,7 +78,7 @@ final class HTTPCall: Sendable {
                 _ = usleep(UInt32(HoldExchange.interval * 4 / .microseconds(1)))
                 fail(HTTPFailure(.held, hold.message, mayHaveApplied: isApplied))
             },
-            isEverywhere: isEverywhere, progress: CodingAllowance(byteCount: byteCount), body)
+            isEverywhere: isEverywhere, blocksReplica: false, progress: CodingAllowance(byteCount: byteCount), body)
     }
 
     // MARK: Answers

@@ -105,6 +105,23 @@ struct TrapLedgerTests {
         #expect(traps.problems.isEmpty)
     }
 
+    @Test("Every hang holds its call, but only one that blocks the replica retires it", arguments: [false, true])
+    func retirement(blocksReplica: Bool) throws {
+        let traps = try start()
+        traps.run(Self.ann, blocksReplica: blocksReplica) {
+            for _ in 0..<HangWatch.holdCount { _ = traps.ledger.hangs.look() }
+            #expect(takeNotes().count == 1)
+            for _ in 0..<HangWatch.hangCount { _ = traps.ledger.hangs.look() }
+            #expect(traps.problems.count == 1)
+            #expect(traps.obstacles.isEmpty == !blocksReplica)
+        }
+        _ = traps.ledger.hangs.look()
+        var messages: [Message] = []
+        mailbox.takeAll(into: &messages)
+        let changeCount = messages.count { if case .stateRoom = $0 { true } else { false } }
+        #expect(changeCount == (blocksReplica ? 2 : 0))
+    }
+
     @Test("A batch of equal calls hangs only if one of them does")
     func batch() throws {
         final class Batch: BatchProgress {
