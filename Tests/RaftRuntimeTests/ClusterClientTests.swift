@@ -335,6 +335,7 @@ struct ClusterClientTests {
                 #expect(await code { try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout) } == .refused)
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
                 try await node.until { $0.fired == ["first", "last"] }
+                #expect(await code { try await admin.repair(.init(.resumeAllTimers), timeout: timeout) } == .refused)
                 try await eventually("one effect is done, and the other fails") {
                     guard let found = try await status() else { return false }
                     return found.effectCount == 1 && found.problems.last?.contains("no route") == true
@@ -345,6 +346,9 @@ struct ClusterClientTests {
                 try await eventually("nothing is left") {
                     try await status().map { $0.problems.isEmpty && $0.effectCount + $0.timerCount == 0 } == true
                 }
+                try await node.raft.membership.raiseVersion(to: .heldNames)
+                try await eventually("the version shows") { node.status.clusterVersion == .heldNames }
+                try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
             }
         }
         let audit = try String(contentsOfFile: lab.directory.file("audit"), encoding: .utf8)

@@ -77,7 +77,11 @@ package struct AgendaView<Machine: Application>: Sendable {
         case .dropMessages(let name): return try entry(to: .drop, name).map { .messages(.unstamped, $0) }
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
-            guard context.timers.heldCount > 0 else { throw Self.refusal("no timer is held") }
+            guard context.timers.heldCount > 0 else {
+                // From this version on, the leader may have resumed them just before the operator.
+                if node.status.clusterVersion >= .heldNames { return nil }
+                throw Self.refusal("no timer is held")
+            }
             repair = .resumeTimer(encoded: nil)
         case .resumeTimer(let id?):
             let (bytes, isHeld) = try timer(id)
