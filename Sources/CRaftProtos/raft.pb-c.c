@@ -2297,7 +2297,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[22] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[23] =
 {
   {
     "term",
@@ -2480,6 +2480,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "is_trapped",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, is_trapped),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2565,38 +2577,39 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  17,   /* field[17] = capacity */
-  18,   /* field[18] = coded_digest_index */
+  18,   /* field[18] = capacity */
+  19,   /* field[19] = coded_digest_index */
   14,   /* field[14] = declines_leadership */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  19,   /* field[19] = digest_scope */
+  20,   /* field[20] = digest_scope */
   13,   /* field[13] = has_missing_peers */
-  16,   /* field[16] = is_backlogged */
+  17,   /* field[17] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
+  15,   /* field[15] = is_trapped */
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
   12,   /* field[12] = missing_peers */
-  15,   /* field[15] = needed_state */
-  21,   /* field[21] = pause_milliseconds */
+  16,   /* field[16] = needed_state */
+  22,   /* field[22] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  20,   /* field[20] = wall_clock */
+  21,   /* field[21] = wall_clock */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
 {
   { 1, 0 },
-  { 40, 15 },
-  { 50, 16 },
-  { 80, 18 },
-  { 85, 20 },
-  { 175, 21 },
-  { 0, 22 }
+  { 40, 16 },
+  { 50, 17 },
+  { 80, 19 },
+  { 85, 21 },
+  { 175, 22 },
+  { 0, 23 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2606,7 +2619,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  22,
+  23,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   6,  raft__peer__v1__heartbeat_reply__number_ranges,

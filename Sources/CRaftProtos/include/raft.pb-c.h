@@ -404,9 +404,14 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   uint64_t mark;
   /*
-   * Whether the node's log is out of disk space, so that it should not become leader.
+   * Whether the node's log is out of disk space, so that it should not become leader. Below cluster version 5, it is also
+   * set with is_trapped, which earlier releases do not know.
    */
   protobuf_c_boolean is_full;
+  /*
+   * Whether the node's program waits after a trap, or hangs. The node stores entries, but should not become leader.
+   */
+  protobuf_c_boolean is_trapped;
   /*
    * A digest of the state machine's state after this entry; index 0 for none.
    */
@@ -471,7 +476,7 @@ struct  Raft__Peer__V1__HeartbeatReply
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

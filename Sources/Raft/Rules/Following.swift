@@ -276,13 +276,16 @@ enum Following {
         relaySnapshot(request, &state, &effects)
         state.freshness.heard(request.freshMark, index: request.freshIndex)
         state.compareState(&effects)
+        let isTrapped = state.room.trap != nil
+        let isFull = state.room.ofDisk != nil || (isTrapped && state.reportsTrapsAsFull)
         var reply = HeartbeatReply(
             term: state.currentTerm, stream: request.stream, round: request.round, isRejected: false,
-            mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: state.logShortage != nil,
+            mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: isFull,
             digest: state.digests.newest,
             zone: state.membership.current?.zone(of: state.me) == nil ? state.settings.zone : nil,
             takesPassedOn: path.isReusable)
         reply.isWitness = state.settings.environment.isWitness
+        reply.isTrapped = isTrapped
         reply.neededState = state.neededState
         reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
         if let budget = state.stateBudget {

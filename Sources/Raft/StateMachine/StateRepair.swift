@@ -94,7 +94,10 @@ extension LeaderRules {
         for at in progress.indices {
             guard let needed = progress[at].facts.neededState, needed <= state.applyOrdered else { continue }
             let (peer, now) = (progress[at].peer, state.now)
-            guard progress[at].stream != nil, !pushes.contains(where: { $0.peers.contains(peer) }),
+            // A push of a later state does not count: it may wait for an entry that has trapped.
+            let index = max(needed, state.lastApplied)
+            let isUnderWay = pushes.contains { $0.peers.contains(peer) && $0.index <= index }
+            guard progress[at].stream != nil, !isUnderWay,
                 states.repairedAt[peer].map({ now - $0 >= StateRepair.pause }) ?? true
             else { continue }
             states.repairedAt[peer] = now

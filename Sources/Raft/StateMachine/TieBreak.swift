@@ -69,7 +69,7 @@ extension LeaderRules {
         guard !isOutvoted(state.me, state), transfer == nil, !state.isStopping else { return false }
         return progress.allSatisfy { peer in
             guard isInContact(peer.peer, state) else { return !voters.contains(peer.peer) }
-            return peer.facts.neededState == nil && peer.facts.isFull != true
+            return peer.facts.neededState == nil && !peer.facts.refusesCommands
         }
     }
 }

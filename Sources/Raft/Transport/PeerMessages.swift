@@ -225,6 +225,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var mark: UInt64
     /// Whether the log has no room for more entries, or soon will have none. Another member should then lead.
     public var isFull: Bool
+    /// Whether the sender's program waits after a trap, or hangs. It stores entries, but another member should lead.
+    package var isTrapped = false
     /// Whether the sender wants no entries until it has applied more of those that it has.
     package var isBacklogged = false
     /// The longest recent pause of the sender; 0 if none was long enough to matter.

@@ -84,4 +84,6 @@ package enum TrapNote: Hashable, Sendable {
 extension ClusterVersion {
     /// From here on, holds also apply to timers that are due, and to entries that are in the log already.
     package static let heldNames = ClusterVersion(rawValue: 5)
+    /// From here on, every leader reads ``HeartbeatReply/isTrapped``.
+    static let reportedTraps = ClusterVersion(rawValue: 5)
 }

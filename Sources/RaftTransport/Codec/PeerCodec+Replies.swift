@@ -51,6 +51,7 @@ extension PeerCodec {
             body.wall_clock = heartbeat.wallClock
             body.pause_milliseconds = UInt32(heartbeat.pauseMilliseconds)
             body.is_full = heartbeat.isFull ? 1 : 0
+            body.is_trapped = heartbeat.isTrapped ? 1 : 0
             if let digest = heartbeat.digest, digest.scope != 0 {
                 (body.coded_digest_index, body.digest_scope) = (digest.index.rawValue, digest.scope)
             } else {
@@ -177,6 +178,7 @@ extension PeerCodec {
                 (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }
+                reply.isTrapped = body.is_trapped != 0
                 reply.declinesLeadership = body.declines_leadership != 0
                 if body.has_missing_peers != 0 {
                     let missing = UnsafeBufferPointer(start: body.missing_peers, count: body.n_missing_peers)

@@ -161,6 +161,7 @@ struct PeerCodecTests {
                 reply.neededState = 7
                 reply.pauseMilliseconds = 450
                 reply.missingPeers = flag ? [2, 300] : []
+                reply.isTrapped = flag
                 reply.declinesLeadership = flag
                 reply.isWitness = !flag
                 reply.digest = StateDigest(index: 6, value: 7)

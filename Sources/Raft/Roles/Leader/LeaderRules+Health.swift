@@ -60,7 +60,7 @@ extension LeaderRules {
     /// Whether a peer has stored everything promptly for as long as this leader's last writes have taken.
     private func keepsUp(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
         // A witness gets an entry only once this leader has stored it.
-        isInContact(peer.peer, state) && !peer.cannotStore
+        isInContact(peer.peer, state) && !peer.cannotStore && !peer.facts.isTrapped
             && (peer.isWitness || peer.presence.laggedAt.map { state.now - $0 >= state.longestWrite } ?? true)
     }
 
@@ -212,7 +212,7 @@ extension LeaderRules {
             if id == me { return hasRoom }
             return !copies.isSilent(id)
                 && progress.contains { peer in
-                    peer.peer == id && peer.stream != nil && peer.facts.isFull != true && !peer.facts.isIncompatible
+                    peer.peer == id && peer.stream != nil && !peer.facts.refusesCommands && !peer.facts.isIncompatible
                         && !stalled.contains(id)
                 }
         }

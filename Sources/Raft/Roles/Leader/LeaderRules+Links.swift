@@ -51,7 +51,8 @@ extension LeaderRules {
     private func betterConnected(_ state: borrowing NodeState) -> [NodeID] {
         guard progress.contains(where: { gain(ofLeader: $0, state) > 0 }) else { return [] }
         let able = successors(state) { $0 != .never }.filter { peer in
-            !peer.cannotStore && !wouldLeadWorse(peer, state) && gain(ofLeader: peer, state) > 0
+            !peer.cannotStore && !peer.facts.isTrapped && !wouldLeadWorse(peer, state)
+                && gain(ofLeader: peer, state) > 0
         }
         let best = able.map { gain(ofLeader: $0, state) }.max()
         return able.filter { gain(ofLeader: $0, state) == best }.map(\.peer)

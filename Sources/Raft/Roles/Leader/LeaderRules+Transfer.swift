@@ -30,6 +30,7 @@ extension LeaderRules {
             case .neverLeads: ", because this node should never lead"
             case .isPreferred: ", which is preferred as leader"
             case .isFull: ", which has room for more entries"
+            case .isTrapped: ", because the program of this node has trapped or hangs"
             case .lacksCopies: ", which reaches enough members for the copies of each write"
             case .reachesMore: ", which reaches more voters"
             case .isSlow: ", whose disk is faster"
@@ -84,6 +85,13 @@ extension LeaderRules {
                 .outOfSpace,
                 "the disk of node \(target) is full, so it could not accept commands; make room there first")
         }
+        if progress[at].facts.isTrapped, state.logShortage == nil {
+            // Clients repeat a call with this code, and the wait or the hang may soon be over.
+            return RaftError(
+                .overloaded,
+                "the program of node \(target) has trapped or hangs, so it could not accept commands; see `raft held list`"
+            )
+        }
         return unfitness(toLead: progress[at], state)
     }
 
@@ -131,8 +139,8 @@ extension LeaderRules {
         _ state: borrowing NodeState, includesNever: Bool = false, where isWanted: (Progress) -> Bool = { _ in true }
     ) -> NodeID? {
         successors(state) { $0 != .never || includesNever }.filter(isWanted).max { a, b in
-            (a.facts.isFull == true ? 0 : 1, rank(of: a.peer, state), a.matchIndex)
-                < (b.facts.isFull == true ? 0 : 1, rank(of: b.peer, state), b.matchIndex)
+            (a.facts.fitness, rank(of: a.peer, state), a.matchIndex)
+                < (b.facts.fitness, rank(of: b.peer, state), b.matchIndex)
         }?.peer
     }
 
@@ -171,16 +179,18 @@ extension LeaderRules {
         let isWaiting =
             leadership.failedAt.map { state.now - $0 < state.timing.electionTimeout.upperBound * 3 } ?? false
         if state.logShortage != nil {
+            guard !isWaiting else { return }
             // Only to a member that has reported room: the disk of one that has not answered may be full, too.
-            if !isWaiting { passIfPossible(.isFull, includesNever: true, state, &effects) { $0.facts.isFull == false } }
+            passIfPossible(state.room.ofDisk == nil ? .isTrapped : .isFull, includesNever: true, state, &effects) {
+                $0.facts.isFull == false && !$0.facts.isTrapped
+            }
             return
         }
         if isOutvoted(state.me, state) {
-            if !isWaiting { passIfPossible(.differs, includesNever: true, state, &effects) { $0.facts.isFull != true } }
-            // It applies nothing until a leader repairs it. A member that waits after a trap counts as full, but can do that.
-            if !isWaiting, transfer == nil, state.repair != nil {
-                passIfPossible(.differs, includesNever: true, state, &effects) { _ in true }
-            }
+            guard !isWaiting else { return }
+            // It applies nothing until a leader repairs it, and one that refuses commands can still do that.
+            let needsRepair = state.repair != nil
+            passIfPossible(.differs, includesNever: true, state, &effects) { needsRepair || !$0.facts.refusesCommands }
             return
         }
         if !isWaiting, let fast = fasterQuorum(state) {
@@ -191,20 +201,20 @@ extension LeaderRules {
         if state.snapshots.failures.count > 1, !isWaiting, progress.contains(where: { isStranded($0, state) }),
             state.now - leadership.since >= state.timing.electionTimeout.upperBound * 5
         {
-            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { $0.facts.isFull != true }
+            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { !$0.facts.refusesCommands }
             if transfer != nil { return }
         }
         switch state.preference {
         case .preferred: return
         case .never:
             settings.reached(.neverLeaderLed)
-            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { $0.facts.isFull != true } }
+            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { !$0.facts.refusesCommands } }
         case .ordinary:
             guard state.now - max(leadership.failedAt ?? .zero, leadership.since) >= settings.preferenceInterval
             else { return }
             let (now, configuration) = (state.now, state.membership.current)
             passIfPossible(.isPreferred, state, &effects) { peer in
-                configuration?.preference(of: peer.peer) == .preferred && peer.facts.isFull != true
+                configuration?.preference(of: peer.peer) == .preferred && !peer.facts.refusesCommands
                     && peer.contact.isSteady(state)
                     && peer.presence.laggedAt.map { now - $0 >= settings.steadyInterval } ?? true
             }
@@ -224,7 +234,7 @@ extension LeaderRules {
         }
         // On a network that has become too slow for the timers a transfer fails, and costs the leader that was about to
         // record longer ones. A preference is not worth that.
-        let isUrgent = cause == .isFull || cause == .differs
+        let isUrgent = cause == .isFull || cause == .isTrapped || cause == .differs
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
             (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
@@ -272,7 +282,8 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .lacksCopies, .reachesMore, .isSlow, .differs, .lacksSnapshot:
+        case .neverLeads, .isPreferred, .isFull, .isTrapped, .lacksCopies, .reachesMore, .isSlow, .differs,
+            .lacksSnapshot:
             leadership.failedAt = state.now
         case .asked, .stopping: break
         }

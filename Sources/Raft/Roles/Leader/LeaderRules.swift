@@ -267,6 +267,7 @@ struct LeaderRules: RoleRules {
             return .become(state.passiveRole)
         }
         repairStates(&state, &effects)
+        renewRequestOfPushes(&state)
         transferToPreferred(state, &effects)
         transferToBetterConnected(&state, &effects)
         state.compareState(&effects)

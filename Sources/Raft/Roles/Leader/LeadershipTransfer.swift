@@ -11,6 +11,8 @@ struct LeadershipTransfer: Sendable {
         case isPreferred
         /// This node's log has no room for more entries, and the target's has.
         case isFull
+        /// This node's program waits after a trap, or hangs.
+        case isTrapped
         /// Too few voters or zones store this node's entries, and the target reaches enough.
         case lacksCopies
         /// The target reaches more voters than this node.

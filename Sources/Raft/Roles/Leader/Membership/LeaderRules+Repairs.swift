@@ -134,6 +134,8 @@ extension LeaderRules {
             (since, fault) = (peer.contact.answeredAt, "has been silent")
         } else if peer.cannotStore || DataCopies(configuration, progress, state).isAbsent(peer.peer) {
             fault = "has been unable to store entries"
+        } else if peer.facts.isTrapped {
+            fault = "has been unable to run its program"
         } else if !configuration.isVoter(peer.peer), lackOfRoom(at: at, state) != nil {
             fault = "has lacked the room for a vote"
         } else {
@@ -175,6 +177,7 @@ extension LeaderRules {
         guard isInContact(id, state), let at = position(of: id) else { return "it does not answer" }
         if let error = unfitness(of: id, state) { return error.message }
         if progress[at].facts.isFull == true { return "its disk is full" }
+        if progress[at].facts.isTrapped { return "its program has trapped or hangs" }
         if isOutvoted(id, state) { return "its state differs from that of the others" }
         guard progress[at].contact.isSteady(state),
             progress[at].isWitness == state.membership.current?.isWitness(id)

@@ -68,7 +68,8 @@ extension LeaderRules {
             if !reply.reached.isEmpty { survey.note(reply.reached, by: from) }
             if hasMoved, let configuration = state.membership.current { noteZones(configuration, state) }
             progress[at].marks.note(mark: reply.mark)
-            progress[at].facts.isFull = reply.isFull
+            progress[at].facts.isFull = reply.isFull && !(reply.isTrapped && state.reportsTrapsAsFull)
+            progress[at].facts.isTrapped = reply.isTrapped
             progress[at].facts.neededState = reply.neededState
             progress[at].facts.isBacklogged = reply.isBacklogged
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds

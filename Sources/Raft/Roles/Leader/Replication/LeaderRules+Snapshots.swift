@@ -147,6 +147,16 @@ extension LeaderRules {
         state.snapshots.request(PendingSnapshot { _ in }, through: index)
     }
 
+    /// Asks again for the snapshot of a push, once it can be built. All requests fail together if one of them needs an entry
+    /// before which the state machine waits. Called once per heartbeat.
+    func renewRequestOfPushes(_ state: inout NodeState) {
+        guard state.snapshots.building == nil, !state.snapshots.isWanted else { return }
+        let built = state.snapshots.newest?.last.index ?? 0
+        let applied = state.lastApplied
+        guard pushes.contains(where: { $0.index > built && $0.index <= applied }) else { return }
+        state.snapshots.request(PendingSnapshot { _ in }, through: applied)
+    }
+
     mutating func continuePushes(_ state: borrowing NodeState, _ effects: inout Effects) {
         guard !pushes.isEmpty else { return }
         pushes.removeAll { $0.call.isSettled }
