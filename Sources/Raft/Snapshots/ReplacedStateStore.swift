@@ -1,7 +1,8 @@
-/// A snapshot store that also keeps the last state that a repair has replaced, for an operator to examine.
-package protocol ReplacedStateStore: Sendable {
+/// Keeps the last state of an application that a repair has replaced, for an operator to examine.
+public protocol ReplacedStateStore: Sendable {
+    /// Where an operator finds the state. The node only logs it.
     var replacedStatePath: String { get }
 
-    /// Begins a snapshot that the node never uses. Its commit overwrites the previous one. It must not run beside a build.
+    /// Begins a snapshot that the node never uses. Its commit overwrites the previous one. It never runs beside a build.
     func beginReplacedState() throws -> any SnapshotWriter
 }

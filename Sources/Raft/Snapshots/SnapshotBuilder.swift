@@ -53,15 +53,25 @@ final class SnapshotBuilder: Sendable {
         }
     }
 
-    /// Writes a state that a repair replaces, if the store keeps those.
-    func setAside(_ id: SnapshotID, of source: Source, logger: Logger?) {
-        guard let store = store as? any ReplacedStateStore else { return }
+    /// Writes a state that a repair replaces, or logs why it cannot.
+    ///
+    /// The repair does not wait for it. The copy is only evidence: the other members have the right state, and this one keeps
+    /// its own snapshots until it has restored theirs. A full disk must not keep a member out of service for that.
+    func setAside(_ id: SnapshotID, logger: Logger?, takeSource: () throws -> Source) {
+        @Sendable func report(_ reason: String) {
+            logger?.error("the repair goes on without a copy of the replaced state: \(reason)")
+        }
+        guard let store = store.replacedStateStore else {
+            return report("the snapshot store has no replacedStateStore")
+        }
+        let source: Source
+        do { source = try takeSource() } catch { return report("\(error)") }
         enqueue { [self] number in
             do {
                 _ = try write(number, id, source, begin: store.beginReplacedState)
                 logger?.warning("the state after entry \(source.last.index) is set aside in \(store.replacedStatePath)")
             } catch {
-                logger?.warning("the state after entry \(source.last.index) could not be set aside: \(error)")
+                report("\(store.replacedStatePath) was not written: \(error)")
             }
         }
     }

@@ -23,7 +23,15 @@ public protocol SnapshotStore: AnyObject, Sendable {
     /// the two newest. The newest one always stays.
     func prune(endingBefore index: LogIndex) throws
 
+    /// Where a repair keeps the state that it replaces. With the default, nil, the node logs that the state is not kept.
+    /// A store that wraps another should pass this on.
+    var replacedStateStore: (any ReplacedStateStore)? { get }
+
     func close()
+}
+
+extension SnapshotStore {
+    public var replacedStateStore: (any ReplacedStateStore)? { nil }
 }
 
 /// A store in which an earlier release may have set an intact snapshot aside.

@@ -330,9 +330,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
 
     /// Keeps an application's state before a repair replaces it. Clients may have got replies from it.
     private func setStateAside(for replacement: SnapshotManifest) {
-        guard let configuration, let source = try? snapshotSource(configuration.configuration, configuration.id)
-        else { return }
-        builder?.setAside(replacement.id, of: source, logger: logger)
+        guard let configuration else { return }
+        builder?.setAside(replacement.id, logger: logger) {
+            try snapshotSource(configuration.configuration, configuration.id)
+        }
     }
 
     /// Drops the runs that are waiting. The log will not hold their entries any more, so their callers get an error at

@@ -49,6 +49,7 @@ package final class ObservedSnapshotStore: SnapshotStore, @unchecked Sendable {
         report { [node] in $0.snapshotSetAside(id, on: node) }
     }
     package func prune(endingBefore index: LogIndex) throws { try inner.prune(endingBefore: index) }
+    package var replacedStateStore: (any ReplacedStateStore)? { inner.replacedStateStore }
     package func close() { inner.close() }
 }
 

@@ -176,10 +176,11 @@ public final class SnapshotDirectory: SnapshotStore {
 extension SnapshotDirectory: ReplacedStateStore {
     private static let replacedName = "replaced"
 
-    package var replacedStatePath: String { path + "/" + Self.replacedName }
+    public var replacedStateStore: (any ReplacedStateStore)? { self }
+    public var replacedStatePath: String { path + "/" + Self.replacedName }
 
-    /// The folder exists, because it holds the replacement.
-    package func beginReplacedState() throws -> any SnapshotWriter {
+    public func beginReplacedState() throws -> any SnapshotWriter {
+        // The folder exists, because it holds the replacement.
         try SnapshotFileWriter(
             temporary: Self.temporaryName(.own), in: path, fileSystem: fileSystem, lock: try directory.locked(),
             name: { _ in Self.replacedName }, onCommit: { _ in })
