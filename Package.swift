@@ -286,7 +286,8 @@ if buildsCompatibility {
         .testTarget(
             name: "ReleasedProgramTests",
             dependencies: [
-                "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite", "TestSupport",
+                "RaftActors", "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite",
+                "TestSupport",
             ],
             path: "Tests/Data/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
     ]

@@ -212,6 +212,8 @@ class Operator:
         old = self.sites.pop(3)
         self.check()
         old.lose()
+        # A revocation fails while a host that the others still know is silent.
+        if self.is_for_actors: until("host 3 is forgotten", lambda: len(json.loads(sh("raft group list -o json"))["hosts"]), 3, 300)
 
         step("revoke an administrator, whom no installed bundle names")
         self.revoke("mallory")

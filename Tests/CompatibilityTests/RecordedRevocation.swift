@@ -23,16 +23,18 @@ enum RecordedRevocation {
         try await cluster.putUntilDone("a", "1")
         try await cluster.require("cert", "revoke", "revoked.pem", "--context", "context.json")
         try await cluster.stop(1, SIGKILL)
-        let files = "ca.pem ca-key.pem revoked*.pem twin*.pem data-1 data-1.revocations"
+        let files = "ca.pem ca-key.pem revoked*.pem twin*.pem data-1 data-1.revocations data-1.revoked"
         try await archive.pack(files, ["revoked": 6, "twin": 0], of: cluster.directory)
     }
 
     static func verify(_ archive: RecordedData.Archive) async throws {
-        // Each of the two copies is enough.
-        for lost in ["data-1.revocations", "data-1/revocations"] {
+        // Each copy is enough: the list, and from 0.6.0 on the remembered serial numbers, in the directory and beside it.
+        let copies = ["data-1/revocations", "data-1.revocations", "data-1/revoked", "data-1.revoked"]
+        for kept in copies {
             let cluster = try await ServedCluster(1)
             let ledger: [String: Int32] = try await archive.unpack(into: cluster.directory)
-            try await cluster.directory.shell("rm \(lost)")
+            if kept.hasSuffix("revoked"), !FileManager.default.fileExists(atPath: cluster.file(kept)) { continue }
+            try await cluster.directory.shell("rm -f " + copies.filter { $0 != kept }.joined(separator: " "))
             try await certify(cluster)
             try await cluster.start(1, data: "data-1", "--members", cluster.members)
             #expect(try await cluster.require("get", "a") == "1")

@@ -5,11 +5,22 @@ import Testing
 @testable import IntegrationTests
 
 /// A service of actors in the middle of its work. It has idempotency keys, pending effects, messages under way, a held
-/// timer, and an entry that was passed over.
+/// timer, and an entry that was passed over. From 0.6.0 on, it has cluster version 5, parked messages and a held name.
 enum RecordedWork {
     private struct Ledger: Codable {
         /// The key of the effect of each payment, by the total after it. The backup has only the first payment.
         var receipts: [Int: Set<String>]
+        /// Nil for 0.5.0, which parks no messages, and has left the data below cluster version 5.
+        var undeliveredCount: Int?
+    }
+
+    /// The output of `raft held list`.
+    private struct HeldList: Decodable {
+        struct Item: Decodable { let id, kind: String }
+        struct Waiting: Decodable { let items: [Item] }
+
+        let held: [Item]
+        let waiting: Waiting
     }
 
     private struct Runner: Decodable {
@@ -21,6 +32,8 @@ enum RecordedWork {
     /// The runners are in different groups.
     private static let sender = "ann"
     private static let receiver = "bob"
+    /// How many messages a runner has under way.
+    private static let pingCount = 2
 
     static func record(_ archive: RecordedData.Archive) async throws {
         let hosts = try await ServedCluster.ofActors("ReleasedActorRelay")
@@ -30,8 +43,16 @@ enum RecordedWork {
         try await hosts.bootstrap([1, 2, 3])
         try await hosts.untilEveryGroupLeads()
         try #require(try await group(of: sender, at: hosts) != group(of: receiver, at: hosts))
+        for group in groups {
+            try await eventually("\(group) writes the newest format") {
+                try await hosts.run("cluster", "version", "--group", group).text.hasPrefix("cluster version 5\n")
+            }
+        }
         try await trap(by: "tip-later", at: hosts)
         try #require(try await pay(1, at: hosts) == 1)
+        // No actor has an empty id, and a runner does not handle the messages that come back.
+        _ = try await send(["runner", "lonely", "start", #"{"partner": ""}"#], to: hosts)
+        try await untilParked(pingCount, at: hosts)
         try await startRunners(at: hosts)
         for group in groups { try await hosts.require("snapshot", "trigger", "--group", group) }
 
@@ -45,7 +66,9 @@ enum RecordedWork {
         try await trap(by: "tip", at: hosts)
         try #require(try await pay(2, at: hosts) == 2)
         try #require(try await hosts.require("held", "list").contains("message tip to"))
-        let ledger = Ledger(receipts: try await receipts(2, at: hosts))
+        try await parkAndResumePings(at: hosts)
+        try await hosts.require("held", "add", "message", "runner/start")
+        let ledger = Ledger(receipts: try await receipts(2, at: hosts), undeliveredCount: pingCount)
         for id in 1...3 { try await hosts.stop(id, SIGKILL) }
         try await archive.pack("backup data-?", ledger, of: hosts.directory)
     }
@@ -60,18 +83,55 @@ enum RecordedWork {
             try await hosts.untilEveryGroupLeads()
 
             for number in 1...payments { #expect(try await pay(number, at: hosts) == number) }
-            // Neither tip would trap now, but one was passed over and the other is held.
-            #expect(try await total(at: hosts) == payments)
             #expect(try await receipts(payments, at: hosts) == ledger.receipts.filter { $0.key <= payments })
             try await expectEveryMessageOnce(at: hosts)
 
             let group = try await group(of: "shop", kind: "till", at: hosts)
-            // At version 4 an operator resumes the timer. From version 5 on, the leader does.
-            let version = data == "restored" ? "4" : "5"
-            try await eventually("the version rises") { try await hosts.run("cluster", "version", version).code == 0 }
-            if version == "4" { try await hosts.require("timer", "resume", "--all", "--group", group) }
-            try await eventually("the held timer fires") { try await total(at: hosts) == payments + 100 }
+            if let count = ledger.undeliveredCount {
+                try await untilParked(count, at: hosts)
+                // The build that has recorded the data still has its holds. Those of another build end by themselves.
+                try await eventually("no hold is left") {
+                    let holds = try await heldList(at: hosts).held
+                    for hold in holds { _ = try await hosts.run("held", "retry", hold.id) }
+                    return holds.isEmpty
+                }
+            } else {
+                #expect(try await total(at: hosts) == payments)
+                // At version 4 an operator resumes the timer. From version 5 on, the leader does.
+                let version = data == "restored" ? "4" : "5"
+                try await eventually("the version rises") {
+                    try await hosts.run("cluster", "version", version).code == 0
+                }
+                if version == "4" { try await hosts.require("timer", "resume", "--all", "--group", group) }
+            }
+            try await eventually("the held timer fires") {
+                try await !hosts.require("timer", "list", "--group", group, "-o", "json").contains(#""id":"#)
+            }
+            // The other tip would not trap now either, but it was passed over.
+            #expect(try await total(at: hosts) == payments + 100)
             for id in 1...3 { try await hosts.stop(id, SIGKILL) }
+        }
+    }
+
+    /// Leaves entries in the log that park messages, deliver them later, and carry out an operator's order.
+    private static func parkAndResumePings(at hosts: ServedCluster) async throws {
+        let added = try await hosts.require("held", "add", "message", "runner/ping")
+        let id = String(try #require(added.firstMatch(of: /with the id (\w+)/)).1)
+        try await untilParked(2 * pingCount, at: hosts)
+        try await hosts.require("held", "retry", id)
+        try await untilParked(pingCount, at: hosts)
+        try await hosts.require("held", "retry", "undelivered")
+        try await untilParked(pingCount, at: hosts)
+    }
+
+    private static func heldList(at hosts: ServedCluster) async throws -> HeldList {
+        try JSONDecoder().decode(HeldList.self, from: Data(await hosts.require("held", "list", "-o", "json").utf8))
+    }
+
+    private static func untilParked(_ count: Int, at hosts: ServedCluster) async throws {
+        try await eventually("\(count) messages are parked", limit: .seconds(180)) {
+            try await Task.sleep(for: .milliseconds(200))
+            return try await heldList(at: hosts).waiting.items.count { $0.kind == "message" } == count
         }
     }
 

@@ -142,7 +142,7 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
 
     /// Has all leaders take a step at once, and returns their marks in order. Nil if one of them is too old for it.
     private func marks(
-        of leaders: [(group: String, host: NodeID)], after step: Method, within timeout: Duration
+        of leaders: [(group: String, host: NodeID)], after step: RaftTransport.Method, within timeout: Duration
     ) throws -> [DeliveryProgress]? {
         typealias Answers = [Int: Result<[UInt8], RPCStatus>]
         let answers: Answers = try onHostLoop(within: timeout) { [service] done in
@@ -225,7 +225,9 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
         }
     }
 
-    private func call(_ other: NodeID, _ method: Method, _ request: BackupStep, within timeout: Duration = callTimeout)
+    private func call(
+        _ other: NodeID, _ method: RaftTransport.Method, _ request: BackupStep, within timeout: Duration = callTimeout
+    )
         throws
         -> [UInt8]
     {
