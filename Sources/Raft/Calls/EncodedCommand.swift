@@ -8,7 +8,7 @@ package struct EncodedCommand: Sendable {
     package let session: SessionRequest?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.
     package var takesStoredReply = true
-    /// The span that it belongs to, if that is not the one of its batch.
+    /// The command's span, if it differs from that of its batch.
     package var trace: TraceContext?
 
     package init(_ bytes: [UInt8], requiredVersion: UInt32, session: SessionRequest?) {

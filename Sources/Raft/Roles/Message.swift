@@ -12,7 +12,7 @@ enum Message: Sendable {
     /// This member is to be the first leader of a new cluster, and need not wait for its election timer. Or it is
     /// its turn to campaign on its host.
     case campaign
-    /// Waits until everything committed so far is on disk in so many zones.
+    /// Waits until everything committed so far is on disk in the given number of zones.
     case awaitCopies(Int, PendingCompletion)
     /// Callers have begun or ceased to wait for new entries at this node.
     case commitWaiters(arePresent: Bool)

@@ -171,7 +171,7 @@ package struct ByteReader {
         return rest.prefix(count)
     }
 
-    /// Reads a length of 32 bits, and so many bytes.
+    /// Reads a length of 32 bits, and then that many bytes.
     @inlinable
     package mutating func takeCounted() throws(RaftError) -> [UInt8] {
         Array(try take(count: Int(try take(UInt32.self))))

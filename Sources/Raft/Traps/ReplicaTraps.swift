@@ -44,7 +44,7 @@ package final class ReplicaTraps: @unchecked Sendable {
     package var isHolding: Bool { ledger.isHolding }
     package var isWaiting: Bool { wait.withLock { $0 != nil } }
 
-    /// Changes whenever something may run that was refused, or the reverse.
+    /// Changes whenever a hold begins or ends.
     package var holdsRevision: Int { ledger.revision.load(ordering: .acquiring) }
 
     /// Calls `body` on any thread after each change of ``holdsRevision``. A group has one observer.

@@ -91,7 +91,7 @@ public final class KeyValueClient: ClusterAdministration {
         }
     }
 
-    /// Returns once everything that was committed before this call is on disk in so many zones: for a single write that must
+    /// Returns once everything that was committed before this call is on disk in the given number of zones: for a single write that must
     /// survive the loss of a zone, in a cluster that does not ask for that with every write (`setDurableZones`).
     ///
     /// An error changes nothing about the write, which stays committed.
@@ -159,7 +159,7 @@ public final class KeyValueClient: ClusterAdministration {
         }
     }
 
-    /// Makes the cluster continue with a revision unless it is there already, and deletes the history before it.
+    /// Raises the cluster's revision to `revision` if it is lower, and deletes the history before it.
     package func raiseRevision(to revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) {
         // `isRead` is true because the call is safe to repeat.
         let request = CompactRequest(revision: revision, forwards: false)

@@ -15,7 +15,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         case call(HostOperation, HostCall)
         case prepare(String, host: NodeID, address: String, HostCall)
         case redirect(String, done: @Sendable (Redirection) -> Void)
-        /// These replicas hold so many bytes of a log that has grown beyond its limit.
+        /// The log has grown beyond its limit. Lists replicas with the bytes that they hold in it.
         case logCrowded([(replica: Incarnation, byteCount: Int)])
         case replica(ReplicaEvent<Machine>)
     }

@@ -86,7 +86,7 @@ struct LaneRules<Call: Sendable> {
 
     var maximumCallBytes: Int { pace == .rounds ? 16 << 10 : WriteBatchRequest.maximumRequestBytes }
 
-    /// A batch with so many bytes is full. One of writes stays below 16 KiB, above which it would queue with large requests.
+    /// A batch with this many bytes is full. One of writes stays below 16 KiB, above which it would queue with large requests.
     private var fullBytes: Int { pace == .rounds ? 32 << 10 : 12_000 }
 
     /// Waiting for a round costs up to a round trip, so more calls leave at once if that is long.

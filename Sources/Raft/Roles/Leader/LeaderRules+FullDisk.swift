@@ -13,8 +13,8 @@ extension LeaderRules {
         return .quorumFull("\(text); no other voter has room, so free some space")
     }
 
-    /// The answer of a leader that has room, while so many voters are full and behind that no quorum is left; else nil.
-    /// Such a leader commits nothing, so it would not even notice that its own disk has filled.
+    /// The refusal of a leader that has room, if too many voters are full and behind to leave a quorum; otherwise nil. Such a
+    /// leader commits nothing, so it would not even notice that its own disk has filled.
     func refusalForFullVoters(of proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
         var full: [NodeID] = []
         for at in progress.indices where progress[at].facts.isFull == true {

@@ -3,7 +3,7 @@
 // Why it is safe: it only begins or holds back transfers, which an operator may ask for at any time.
 
 extension LeaderRules {
-    /// Whom this leader reaches; nil where ``LinkWatch`` is off.
+    /// The members that this leader reaches; nil if ``LinkWatch`` is off.
     func links(_ state: borrowing NodeState) -> MemberLinks? {
         guard let peers = LinkWatch.peers(state) else { return nil }
         var links = MemberLinks()

@@ -23,7 +23,7 @@ struct LeaderRules: RoleRules {
     /// Nil if this leader never rests.
     var rest: Rest?
     var heartbeatDelay = HeartbeatDelay()
-    /// Callers that wait until everything through an index is on disk in so many zones.
+    /// Callers that wait until everything through an index is on disk in a given number of zones.
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private(set) var gathered: [Proposal] = []
     private var gatheredBytes = 0

@@ -164,7 +164,7 @@ public final class ServerCall: Sendable {
     /// More than 1 for a batch.
     var callCount: Int { batchCount.load(ordering: .relaxed) }
 
-    /// Makes a batch count as so many calls, in the metrics and in its caller's quota. Call it once, before the answer.
+    /// Makes a batch count as `count` calls, in the metrics and in its caller's quota. Call it once, before the answer.
     ///
     /// - Throws: `resourceExhausted` if the quota has no room for them.
     package func count(as count: Int) throws(RPCStatus) {
