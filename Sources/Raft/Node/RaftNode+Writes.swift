@@ -84,7 +84,7 @@ extension RaftNode {
             let advice =
                 settings.raisesClusterVersion
                 ? "update all members first (applicationVersion). If they are updated, the leader holds the version, or a member does not answer"
-                : "node \(status.id) holds that version (--hold-cluster-version, raisesClusterVersion). When all members are updated, raise it: raft cluster version \(max(status.clusterVersion, .places)), or raiseVersion()"
+                : "node \(status.id) holds that version (--hold-cluster-version, raisesClusterVersion). When all members are updated, raise it: raft program version \(version), or raiseVersion()"
             return RaftError(
                 .unsupportedByMembers,
                 "the command needs version \(version) of the program on every member, and the cluster uses version \(status.applicationVersion); \(advice)"

@@ -14,7 +14,7 @@ struct HeldList: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @Option(help: ArgumentHelp("List at most so much waiting work of each group.", valueName: "n"))
+    @Option(help: ArgumentHelp("The most waiting items to list for each group.", valueName: "n"))
     var limit = 20
     @OptionGroup var options: ClientOptions
 

@@ -210,7 +210,7 @@ struct GroupRecover: AsyncParsableCommand {
             majority answers, or another host that answers holds more, or as much with a lower id.
 
             With --lost, it recovers every group that has no majority without those hosts, each from its best replica. All other \
-            hosts must answer. Progress goes to standard error, and the same command does what is left.
+            hosts must answer. Progress goes to standard error. After a failure, repeat the command.
 
             \(Failure.exitCodeHelp)
             """)

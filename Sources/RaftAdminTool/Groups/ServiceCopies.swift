@@ -18,7 +18,7 @@ struct ServiceCopies {
             return "changed"
         }
         await client.close()
-        try EachGroup.check(errors, of: names.count, done: "changed", advice: "the same command does what is left")
+        try EachGroup.check(errors, of: names.count, done: "changed", advice: "repeat the command for the others")
 
         let done = "\(names.count) groups need copies in \(zoneCount) zone\(zoneCount == 1 ? "" : "s")"
         if let count = table.unseenGroupCount {

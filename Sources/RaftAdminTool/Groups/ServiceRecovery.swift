@@ -27,7 +27,7 @@ struct ServiceRecovery {
                 return "recovered on host \(host)"
             }
             try EachGroup.check(
-                errors, of: steps.count, done: "recovered", advice: "the same command does what is left")
+                errors, of: steps.count, done: "recovered", advice: "repeat the command for the others")
             if let rest = Self.rest(in: table) {
                 throw Failure(.unknown, "\(steps.count) groups are recovered, but \(rest)")
             }

@@ -38,7 +38,7 @@ struct MemberCopies: AsyncParsableCommand {
             """)
 
     @Argument(help: "The number of zones.") var zones: Int
-    @Flag(help: "On hosts: change every group. --timeout applies to each, and the same command does what is left.")
+    @Flag(help: "On hosts: change every group. --timeout applies to each. After a failure, repeat the command.")
     var allGroups = false
     @OptionGroup var options: ZoneChangeOptions
 
