@@ -66,7 +66,7 @@ func main() {
 	// Every group ticks and sends its own heartbeats, so many groups need a longer tick: 500 ms for 1,000.
 	tick := uint64(max(100, *groups/2))
 	members := addresses()
-	nodes := map[uint64]*dragonboat.NodeServer{}
+	nodes := map[uint64]*dragonboat.NodeHost{}
 	for id, address := range members {
 		node, err := dragonboat.NewNodeHost(config.NodeHostConfig{
 			NodeHostDir: fmt.Sprintf("%s/node-%d", *data, id), RaftAddress: address, RTTMillisecond: tick,
@@ -115,7 +115,7 @@ func addresses() map[uint64]string {
 func leader(shard uint64) uint64 { return shard%3 + 1 }
 
 // spreadLeaders waits until every shard is led by leader(shard). It repeats transfers, because they can fail silently.
-func spreadLeaders(nodes map[uint64]*dragonboat.NodeServer, sessions []*client.Session) {
+func spreadLeaders(nodes map[uint64]*dragonboat.NodeHost, sessions []*client.Session) {
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		ready := 0
 		for _, session := range sessions {
