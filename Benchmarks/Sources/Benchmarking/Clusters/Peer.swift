@@ -10,7 +10,7 @@ public struct Peer: Sendable {
     /// What the program shall write.
     public struct Load: Sendable {
         public var clients: Int
-        /// The number of commands that openraft's benchmark writes. All other programs write for `seconds`.
+        /// The number of commands that openraft's benchmark writes. With 0 it writes for at least `seconds`, as the others do.
         public var commands: Int
         public var batch: Int
         public var seconds: Double
@@ -58,10 +58,26 @@ public struct Peer: Sendable {
     public func commandsPerSecond(_ load: Load) throws -> Double {
         guard isOpenraft else { return try rate(with: arguments(load)) }
         // Its default of 16 threads is slower on a small machine, so the better of two settings counts.
-        let rates = try [1, ProcessInfo.processInfo.activeProcessorCount].map {
-            try rate(with: arguments(load) + ["--server-workers", "\($0)"])
+        let coreCount = ProcessInfo.processInfo.activeProcessorCount
+        var probe = load
+        probe.seconds /= 16
+        let withOne = try openraftRate(probe, threadCount: 1)
+        let withAll = try openraftRate(probe, threadCount: coreCount)
+        let best = max(withOne, withAll)
+        if load.commands > 0 { return best }
+        return try openraftRate(load, threadCount: withOne > withAll ? 1 : coreCount, expectedRate: best)
+    }
+
+    private func openraftRate(_ load: Load, threadCount: Int, expectedRate: Double = 0) throws -> Double {
+        func run(_ count: Int) throws -> Double {
+            var load = load
+            load.commands = count
+            return try rate(with: arguments(load) + ["--server-workers", "\(threadCount)"])
         }
-        return max(rates[0], rates[1])
+        if load.commands > 0 { return try run(load.commands) }
+        var length = RunLength(
+            seconds: load.seconds, minimumCount: 200 * load.clients * load.batch, expectedRate: expectedRate)
+        return try length.run(rate: { $0 }, run)
     }
 
     private func rate(with arguments: [String]) throws -> Double {

@@ -37,6 +37,10 @@ struct ClusterCommand: AsyncParsableCommand {
         help: ArgumentHelp(
             "The number of commands in each series. No client makes more than 50000 calls.", valueName: "n"))
     var operations = 1_000_000
+    @Option(
+        help: ArgumentHelp(
+            "Let every library write for at least this time. The logs grow by gigabytes.", valueName: "s"))
+    var seconds: Double?
     @Option(help: ArgumentHelp("The number of commands in each call.", valueName: "n")) var batch = 1
     @Option(help: ArgumentHelp("The size of each command.", valueName: "bytes")) var valueSize = 0
     @Option(help: "How clients make their calls: node, pool or completion.") var callers: [Callers] = Callers.allCases
@@ -59,6 +63,7 @@ struct ClusterCommand: AsyncParsableCommand {
         guard (1000...100_000_000).contains(operations) else {
             throw ValidationError("--operations \(operations): 1000 to 100000000")
         }
+        if let seconds, !(0.1...60).contains(seconds) { throw ValidationError("--seconds \(seconds): 0.1 to 60") }
         guard (1...10_000).contains(batch) else { throw ValidationError("--batch \(batch): 1 to 10000") }
         guard (0...1_000_000).contains(valueSize) else {
             throw ValidationError("--value-size \(valueSize): 0 to 1000000")
@@ -79,7 +84,8 @@ struct ClusterCommand: AsyncParsableCommand {
                 Output.note("\(count) clients on \(callers)")
                 report.series.append(
                     try await ClusterRun(
-                        clients: count, calls: min(max(1, operations / batch / count), 50_000), batch: batch,
+                        clients: count, calls: min(max(1, operations / batch / count), 50_000), seconds: seconds,
+                        batch: batch,
                         valueSize: valueSize,
                         callers: callers, loops: loops, peers: (openraft.map { [$0] } ?? []) + others.peers
                     ).series(rounds: rounds))

@@ -6,6 +6,8 @@ struct ClusterRun {
     let clients: Int
     /// The number of calls that each client makes.
     let calls: Int
+    /// If set, clients make further calls until this time has passed.
+    let seconds: Double?
     let batch: Int
     let valueSize: Int
     let callers: Callers
@@ -22,11 +24,11 @@ struct ClusterRun {
             // The first calls are not measured, because tables still grow during them.
             _ = try await crowd.time(calls.few, of: cluster.leader, on: cluster.loop)
             let before = Program.processorTime()
-            let time = try await crowd.time(calls, of: cluster.leader, on: cluster.loop)
+            let run = try await crowd.run(calls, of: cluster.leader, on: cluster.loop, forAtLeast: seconds ?? 0)
             let spent = Program.processorTime() - before
             await cluster.stop()
-            let count = Double(clients * calls.count * batch)
-            rates.append(count / time.inSeconds)
+            let count = run.count * Double(batch)
+            rates.append(count / run.seconds)
             cpu.append(spent * 1e6 / count)
 
             let echo = Echo()
@@ -38,7 +40,8 @@ struct ClusterRun {
                 theirs[place].append(
                     try peer.commandsPerSecond(
                         Peer.Load(
-                            clients: clients, commands: Int(count), batch: batch, seconds: 2, valueSize: valueSize)))
+                            clients: clients, commands: seconds == nil ? Int(count) : 0, batch: batch,
+                            seconds: seconds ?? 2, valueSize: valueSize)))
             }
         }
         let rate = median(rates)

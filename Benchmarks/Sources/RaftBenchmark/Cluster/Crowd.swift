@@ -29,6 +29,22 @@ struct Crowd {
         }
         return ContinuousClock.now - start
     }
+
+    /// Makes the calls, and then more until `seconds` have passed. Returns the number of calls of all clients.
+    func run(_ calls: Calls, of callee: some Callee, on loop: any Loop, forAtLeast seconds: Double) async throws -> (
+        count: Double, seconds: Double
+    ) {
+        var next = calls
+        var count = 0
+        var elapsed = 0.0
+        // Callers do not read the clock, because that would cost a good part of a call in memory.
+        repeat {
+            elapsed += try await time(next, of: callee, on: loop).inSeconds
+            count += next.count
+            next.count = Int(min(seconds - elapsed, 1) * Double(count) / elapsed) + 1
+        } while elapsed < seconds
+        return (Double(clients * count), elapsed)
+    }
 }
 
 /// The calls that each client makes.

@@ -24,10 +24,11 @@ struct DurableCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("The numbers of concurrent callers, one series each.", valueName: "list"))
     var clients = "1,64,256,1024"
-    @Option(help: ArgumentHelp("The approximate duration of each series.", valueName: "s")) var seconds = 3.0
+    @Option(help: ArgumentHelp("The minimum duration of each series.", valueName: "s")) var seconds = 3.0
     @Option(help: ArgumentHelp("The size of each command.", valueName: "bytes")) var valueSize = 16
     @Option(help: "How callers make their calls: node, pool or completion (see `cluster`).")
     var callers = [Callers.node, .completion]
+    @Option(help: "The kinds of calls.") var work = DurableReport.Work.allCases
     @OptionGroup var others: PeerOptions
     @OptionGroup var directory: DirectoryOptions
     @Option(help: ArgumentHelp("The number of times that each series is run.", valueName: "n")) var rounds = 5
@@ -48,10 +49,13 @@ struct DurableCommand: AsyncParsableCommand {
     func run() async throws {
         let report = try await directory.withDirectory { directory in
             try await DurableRun(
-                counts: try counts, callers: callers, seconds: seconds, valueSize: valueSize, directory: directory,
+                counts: try counts, callers: callers, work: work, seconds: seconds, valueSize: valueSize,
+                directory: directory,
                 peers: others.peers
             ).report(rounds: rounds)
         }
         try output.print(report, report.text)
     }
 }
+
+extension DurableReport.Work: ExpressibleByArgument {}

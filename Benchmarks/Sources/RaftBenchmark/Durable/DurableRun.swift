@@ -6,6 +6,7 @@ internal import Raft
 struct DurableRun {
     let counts: [Int]
     let callers: [Callers]
+    let work: [DurableReport.Work]
     let seconds: Double
     let valueSize: Int
     let directory: String
@@ -28,7 +29,7 @@ struct DurableRun {
         let certificates = try DurableCluster.certificates(in: directory)
         var floors: [Floors] = []
         var rates: [Key: Rates] = [:]
-        let keys = DurableReport.Work.allCases.flatMap { work in
+        let keys = work.flatMap { work in
             callers.flatMap { callers in counts.map { Key(work: work, callers: callers, clients: $0) } }
         }
         for round in 1...rounds {
@@ -72,19 +73,18 @@ struct DurableRun {
             })
     }
 
-    /// Measures one series. Some calls that are not counted come first, to find how many calls fill the time.
+    /// Measures one series. As for the peers, a warm-up of a tenth of the time comes first.
     private func measure(_ key: Key, of cluster: DurableCluster, into rates: inout Rates) async throws {
         let crowd = Crowd(clients: key.clients, callers: key.callers)
-        var calls = Calls(
+        let calls = Calls(
             count: max(200 / key.clients, 20), command: Noted.Command(size: valueSize), reads: key.work == .read)
-        let probe = try await crowd.time(calls, of: cluster.leader, on: cluster.loop)
-        calls.count = max(Int(seconds / probe.inSeconds * Double(calls.count)), 20)
-        let (before, syncs) = (Program.processorTime(), cluster.leaderSyncs)
-        let time = try await crowd.time(calls, of: cluster.leader, on: cluster.loop)
-        let count = Double(key.clients * calls.count)
+        _ = try await crowd.run(calls, of: cluster.leader, on: cluster.loop, forAtLeast: seconds / 10)
+        let before = Program.processorTime()
+        let syncs = cluster.leaderSyncs
+        let (count, elapsed) = try await crowd.run(calls, of: cluster.leader, on: cluster.loop, forAtLeast: seconds)
         rates.cpu.append((Program.processorTime() - before) * 1e6 / count)
         rates.syncs.append(Double(cluster.leaderSyncs - syncs) / count)
-        rates.perSecond.append(count / time.inSeconds)
+        rates.perSecond.append(count / elapsed)
     }
 
     private func measurePeers(clients: Int, into rates: inout Rates) throws {

@@ -8,12 +8,12 @@ struct SteadyCommand: AsyncParsableCommand {
         abstract: "Put for minutes, with a full history and snapshots, and optionally compare with etcd.",
         discussion: """
             Three `raft serve` processes run with their default settings, timers included. Every key gets a value, and \
-            puts run until the history is full. Each of --passes then measures many clients for --seconds, and one client \
-            alone. The results are medians, with their range.
+            puts run until the history is full. Each of --passes then measures many clients for --seconds, one client \
+            alone, and linearizable reads of many clients. The results are medians, with their range.
 
             With --etcd and --etcd-benchmark, three members of etcd run on the same disk, and etcd's load generator puts \
             to every store. --baseline adds another `raft` program. All clusters run all the time, and get their load in \
-            turns. A ratio compares the figures of one pass. With all three, the command takes about ten minutes.
+            turns. A ratio compares the figures of one pass. With all three, the command takes about twenty minutes.
 
             Last, it measures a member's directory after 150 MB were written, deleted and compacted in a new cluster.
 
@@ -27,10 +27,9 @@ struct SteadyCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The `benchmark` program from etcd's source tree.", valueName: "path"))
     var etcdBenchmark: String?
     @Option(
-        help: ArgumentHelp("Another `raft` program to compare with, such as an earlier release.", valueName: "path"))
+        help: ArgumentHelp(
+            "Another `raft` program to compare with, such as one from before a change.", valueName: "path"))
     var baseline: String?
-    @Option(help: ArgumentHelp("Also write the results as JSON to this file, for Benchmarks/chart.", valueName: "path"))
-    var save: String?
     @Option(help: ArgumentHelp("How long many clients are measured.", valueName: "n")) var seconds = 30
     @Option(help: ArgumentHelp("The number of times that each series is run.", valueName: "n")) var passes = 3
     @Option(help: ArgumentHelp("The number of concurrent clients.", valueName: "n")) var clients = 1024
@@ -51,6 +50,5 @@ struct SteadyCommand: AsyncParsableCommand {
     func run() async throws {
         let report = try await SteadyRun(options: self).report()
         try cluster.print(report, report.text)
-        if let save { try Output.json(report).write(toFile: save, atomically: true, encoding: .utf8) }
     }
 }

@@ -13,7 +13,7 @@ struct SteadyReport: Codable, Sendable {
         var failedCount = 0
         var perSecond, p50Milliseconds, p99Milliseconds: Double
         var p999Milliseconds, maximumMilliseconds: Double?
-        /// The processor time of all members for each put.
+        /// The processor time of all members for each call.
         var cpuMicroseconds: Double?
         /// What the disk has received for each put and member; nil if the system does not say.
         var writtenBytes: Double?
@@ -25,6 +25,7 @@ struct SteadyReport: Codable, Sendable {
         var usesEtcdClient: Bool
         var many: [Figures] = []
         var alone: [Figures] = []
+        var reads: [Figures] = []
 
         var name: String { store.rawValue + (usesEtcdClient && store != .etcd ? ", etcd's client" : "") }
     }
@@ -65,7 +66,10 @@ struct SteadyReport: Codable, Sendable {
         add("bytes written per put") { $0.writtenBytes }
         add("one put alone, p50 ms", of: \.alone) { $0.p50Milliseconds }
         add("one put alone, CPU µs", of: \.alone) { $0.cpuMicroseconds }
-        table.add(["failed puts in all"] + series.map { "\(($0.many + $0.alone).map(\.failedCount).reduce(0, +))" })
+        add("linearizable reads/s", of: \.reads) { $0.perSecond }
+        table.add(
+            ["failed calls in all"]
+                + series.map { "\(($0.many + $0.alone + $0.reads).map(\.failedCount).reduce(0, +))" })
         var lines = ["\(keys) keys, \(clients) clients, \(series[0].many.count) passes of \(seconds) s", table.text]
         if etcd != nil { lines.append(ratios.text) }
         for cluster in clusters {

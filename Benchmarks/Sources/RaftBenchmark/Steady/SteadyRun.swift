@@ -10,6 +10,8 @@ struct SteadyRun {
     /// Twice the revisions that the history keeps.
     private static let warmUpCount = 200_000
     private static let aloneCount = 2000
+    /// Few, because etcd's generator can read only one key.
+    private static let readKeyCount = 100
 
     private typealias Figures = SteadyReport.Figures
 
@@ -18,8 +20,7 @@ struct SteadyRun {
         var series: SteadyReport.Series
         /// The folders with the members' states.
         let folders: [String]
-        let usage: () throws -> Program.Usage
-        let putMany, putAlone: () throws -> Figures
+        let putMany, putAlone, readMany: () throws -> Figures
     }
 
     func report() async throws -> SteadyReport {
@@ -62,7 +63,7 @@ struct SteadyRun {
             guard let generator = options.etcdBenchmark.map(cluster.generator) else { continue }
             contenders.append(
                 try repeating("filling \(store.rawValue) with etcd's client", &report) {
-                    try contender(store, generator, own.folders, own.usage)
+                    try contender(store, generator, own.folders, cluster.usage)
                 })
         }
         var etcd: EtcdCluster?
@@ -81,9 +82,10 @@ struct SteadyRun {
             for (place, one) in contenders.enumerated() {
                 let name = "pass \(pass), \(one.series.name)"
                 try loadStates(one.folders)
-                contenders[place].series.many.append(try repeating(name, &report) { try measure(one, one.putMany) })
+                contenders[place].series.many.append(try repeating(name, &report, one.putMany))
                 contenders[place].series.alone.append(
-                    try repeating(name + ", alone", &report) { try measure(one, one.putAlone) })
+                    try repeating(name + ", alone", &report, one.putAlone))
+                contenders[place].series.reads.append(try repeating(name + ", reads", &report, one.readMany))
             }
         }
         report.series = contenders.map(\.series)
@@ -147,36 +149,52 @@ struct SteadyRun {
     /// Fills the keys and the history with `raft bench`.
     private func contender(_ store: SteadyReport.Store, _ cluster: ServerCluster) throws -> Contender {
         let folders = cluster.running.map { $0.data + "/state/" }
-        _ = try bench(cluster, "get", clients: options.clients, "--total", "\(options.clients)")
+        _ = try bench(cluster, "get", clients: options.clients, keys: options.keys, ["--total", "\(options.clients)"])
         try loadStates(folders)
-        _ = try bench(cluster, "put", clients: options.clients, "--total", "\(Self.warmUpCount)")
+        _ = try bench(cluster, "put", clients: options.clients, keys: options.keys, ["--total", "\(Self.warmUpCount)"])
+        func run(_ workload: String, clients: Int, keys: Int, _ end: [String]) throws -> Figures {
+            try measure(folders, cluster.usage) { try bench(cluster, workload, clients: clients, keys: keys, end) }
+        }
+        let timed = ["--seconds", "\(options.seconds)"]
         return Contender(
-            series: .init(store: store, usesEtcdClient: false), folders: folders, usage: cluster.usage,
-            putMany: { try bench(cluster, "put", clients: options.clients, "--seconds", "\(options.seconds)") },
-            putAlone: { try bench(cluster, "put", clients: 1, "--total", "\(Self.aloneCount)") })
+            series: .init(store: store, usesEtcdClient: false), folders: folders,
+            putMany: { try run("put", clients: options.clients, keys: options.keys, timed) },
+            putAlone: { try run("put", clients: 1, keys: options.keys, ["--total", "\(Self.aloneCount)"]) },
+            readMany: { try run("get", clients: options.clients, keys: Self.readKeyCount, timed) })
     }
 
-    /// Fills the keys with etcd's generator. It only takes a number of calls, so its last rate decides how many.
+    /// Fills the keys with etcd's generator.
     private func contender(
         _ store: SteadyReport.Store, _ generator: EtcdLoadGenerator, _ folders: [String],
         _ usage: @escaping () throws -> Program.Usage
     ) throws -> Contender {
         let least = 10 * max(options.clients, 100)
-        var last = try load(generator, clients: options.clients, count: max(options.keys, least), "--sequential-keys")
+        let put = [
+            "put", "--key-size", "16", "--val-size", "\(options.valueSize)", "--key-space-size", "\(options.keys)",
+        ]
+        let read = ["range", "benchkey12345678", "--consistency", "l"]
+        func run(_ arguments: [String], clients: Int, count: Int) throws -> Figures {
+            try measure(folders, usage) { try load(generator, arguments, clients: clients, count: count) }
+        }
+        func timed(_ arguments: [String], after warmUp: Figures) -> () throws -> Figures {
+            var length = RunLength(
+                seconds: Double(options.seconds), minimumCount: least, expectedRate: warmUp.perSecond)
+            return { try length.run(rate: \.perSecond) { try run(arguments, clients: options.clients, count: $0) } }
+        }
+        let firstPuts = try run(put + ["--sequential-keys"], clients: options.clients, count: max(options.keys, least))
+        let firstReads = try run(read, clients: options.clients, count: 4 * least)
         return Contender(
-            series: .init(store: store, usesEtcdClient: true), folders: folders, usage: usage,
-            putMany: {
-                last = try load(
-                    generator, clients: options.clients, count: max(Int(last.perSecond) * options.seconds, least))
-                return last
-            }, putAlone: { try load(generator, clients: 1, count: Self.aloneCount) })
+            series: .init(store: store, usesEtcdClient: true), folders: folders, putMany: timed(put, after: firstPuts),
+            putAlone: { try run(put, clients: 1, count: Self.aloneCount) }, readMany: timed(read, after: firstReads))
     }
 
-    private func bench(_ cluster: ServerCluster, _ workload: String, clients: Int, _ end: String...) throws -> Figures {
+    private func bench(_ cluster: ServerCluster, _ workload: String, clients: Int, keys: Int, _ end: [String]) throws
+        -> Figures
+    {
         let run = try Program.run(
             cluster.raft,
             [
-                "bench", workload, "--clients", "\(clients)", "--keys", "\(options.keys)", "--value-size",
+                "bench", workload, "--clients", "\(clients)", "--keys", "\(keys)", "--value-size",
                 "\(options.valueSize)", "-o", "json",
             ] + end,
             environment: try cluster.environment())
@@ -189,12 +207,10 @@ struct SteadyRun {
         )
     }
 
-    private func load(_ generator: EtcdLoadGenerator, clients: Int, count: Int, _ more: String...) throws -> Figures {
-        let arguments = [
-            "put", "--key-size", "16", "--val-size", "\(options.valueSize)", "--key-space-size", "\(options.keys)",
-        ]
+    private func load(_ generator: EtcdLoadGenerator, _ arguments: [String], clients: Int, count: Int) throws -> Figures
+    {
         let figures = try generator.load(
-            arguments + more + ["--total", "\(count)"], connections: min(clients, 8), clients: clients
+            arguments + ["--total", "\(count)"], connections: min(clients, 8), clients: clients
         ).figures
         return Figures(
             count: count, perSecond: figures.perSecond, p50Milliseconds: figures.p50Milliseconds,
@@ -202,17 +218,19 @@ struct SteadyRun {
             maximumMilliseconds: figures.maximumMilliseconds)
     }
 
-    private func measure(_ contender: Contender, _ run: () throws -> Figures) throws -> Figures {
+    private func measure(_ folders: [String], _ usage: () throws -> Program.Usage, _ run: () throws -> Figures) throws
+        -> Figures
+    {
         // No series must wait for the data of an earlier one.
         sync()
-        let (writtenBefore, timeBefore) = (Self.writtenBytes(contender.folders[0]), try contender.usage().processorTime)
+        let (writtenBefore, timeBefore) = (Self.writtenBytes(folders[0]), try usage().processorTime)
         var figures = try run()
-        figures.cpuMicroseconds = (try contender.usage().processorTime - timeBefore) * 1e6 / Double(figures.count)
-        if let writtenBefore, let written = Self.writtenBytes(contender.folders[0]) {
+        figures.cpuMicroseconds = (try usage().processorTime - timeBefore) * 1e6 / Double(figures.count)
+        if let writtenBefore, let written = Self.writtenBytes(folders[0]) {
             figures.writtenBytes = (written - writtenBefore) / Double(3 * figures.count)
         }
         Output.note(
-            "  \(shown(figures.perSecond)) puts/s, p50 \(shown(figures.p50Milliseconds)) ms, \(shown(figures.cpuMicroseconds)) µs each"
+            "  \(shown(figures.perSecond)) calls/s, p50 \(shown(figures.p50Milliseconds)) ms, \(shown(figures.cpuMicroseconds)) µs each"
         )
         return figures
     }
