@@ -6,17 +6,15 @@ enum ActorBenchmark {
     static let usage = """
         usage: actor-benchmark COMMAND [N]
 
+          calls [8] [1024,1]        increments at three host processes, for N seconds with each number of callers; needs Linux.
+                                    It prints JSON. The variable GROUP_COUNT sets the number of groups
+          crowd [1000000]           the restart, a message and the snapshots of one host with N actors; needs Linux
           instructions [4096]       of a typed message and a Codable enum, through a host's client; needs valgrind and strip
           node-instructions [4096]  the same, proposed at the leader's replica, without routing and sessions
           growth [20000]            a message and a snapshot beside N and ten times as many timers or keys, and beside watchers
           memory [250000]           the bytes of an idle actor, on one host with N actors
           messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
           rate [3]                  messages and raw commands a second on three hosts, for N seconds each
-          table [300]               actors beside another build and NATS, in about N seconds; needs Linux
-            --baseline PATH         this program, built with another version of the library; for 0.4.0, without `messages`
-            --nats PATH             the program of Peers/nats.go; it needs nats-server in PATH
-            --actors 1000000        the actors of the large host; 0 leaves out its rows
-            --port 22100            listen on the 33 ports above this one
 
         Data goes to a temporary folder in the current one. Hosts listen on 127.0.0.1:22101 to 22103.
         """
@@ -34,12 +32,20 @@ enum ActorBenchmark {
         if arguments.count == 3, let work = Instructions.Work(rawValue: arguments[0]), let count {
             return try await Instructions(site: Site(path: arguments[2])).perform(work, count)
         }
-        if arguments.count == 2, arguments[0] == "step" { return try await Step(json: arguments[1]).perform() }
-        guard arguments.first == "table" || arguments.count <= 2 && count ?? 1 > 0 else { throw Failure(usage) }
+        // A process that `calls` has started.
+        if arguments.count == 3, arguments[0] == "host", let id = UInt64(arguments[1]) {
+            return try await Remote(site: Site(path: arguments[2])).serve(NodeID(id))
+        }
+        let maximumArguments = arguments.first == "calls" ? 3 : 2
+        guard arguments.count <= maximumArguments, count ?? 1 > 0 else { throw Failure(usage) }
         let site = Site(path: "actor-benchmark-\(UUID())")
         defer { try? FileManager.default.removeItem(atPath: site.path) }
         try site.prepare()
         switch arguments.first {
+        case "calls":
+            let callerCounts = arguments.count == 3 ? try numbers(arguments[2]) : [1024, 1]
+            try await Remote(site: site).measure(callerCounts: callerCounts, for: .seconds(count ?? 8))
+        case "crowd": try await Crowd(site: site, actorCount: count ?? 1_000_000).measure()
         case "instructions": try Instructions(site: site).compare(.message, with: .enumCase, count ?? 4096)
         case "node-instructions":
             try Instructions(site: site).compare(.messageAtNode, with: .enumCaseAtNode, count ?? 4096)
@@ -47,8 +53,14 @@ enum ActorBenchmark {
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
         case "messages": try await Messages(site: site).measure(messageCount: count ?? 10_000_000)
         case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
-        case "table": try Table(site: site, arguments: arguments.dropFirst()).measure()
         default: throw Failure(usage)
+        }
+    }
+
+    private static func numbers(_ list: String) throws -> [Int] {
+        try list.split(separator: ",", omittingEmptySubsequences: false).map {
+            guard let number = Int($0), (1...65_536).contains(number) else { throw Failure(usage) }
+            return number
         }
     }
 }

@@ -2,7 +2,8 @@ internal import Foundation
 
 /// Callers that take some actors in turn, and each wait for their answer.
 struct Load {
-    struct Cost {
+    struct Cost: Encodable {
+        var count: Int
         /// Calls a second.
         var rate: Double
         /// Processor time for each call.
@@ -15,18 +16,19 @@ struct Load {
 
     /// - Parameter others: the processes whose time counts beside that of this one.
     init(callerCount: Int, actors: some Sequence<Int>, others: [Int32] = []) {
-        (self.callerCount, ids, processes) = (callerCount, actors.map { "user-\($0)" }, others + [getpid()])
+        self.callerCount = callerCount
+        ids = actors.map { "user-\($0)" }
+        processes = others + [getpid()]
     }
 
-    /// A warm-up of a quarter of the time comes first.
     func measure(
         for duration: Duration, _ call: @escaping @Sendable (_ id: String) async throws -> Int
     ) async throws -> Cost {
-        _ = try await run(for: duration / 4, call)
-        let (start, used) = (ContinuousClock.now, try processorSeconds(of: processes))
+        let start = ContinuousClock.now
+        let used = try processorSeconds(of: processes)
         let count = Double(try await run(for: duration, call))
         return Cost(
-            rate: count / ((.now - start) / .seconds(1)),
+            count: Int(count), rate: count / ((.now - start) / .seconds(1)),
             microseconds: try (processorSeconds(of: processes) - used) * 1e6 / count)
     }
 

@@ -1,41 +1,26 @@
 internal import Foundation
 internal import RaftRuntime
 
-/// Calls counters from a client, with each of three hosts in a process of its own, mutual TLS and synced writes.
+/// Calls the README's counter from a client, with each of three hosts in a process of its own, mutual TLS and synced writes.
 struct Remote {
     private struct Counter: ReplicatedActor {
         static let kind = "counter"
-        static let messages: [any ActorMessage<Self>.Type] = [Increment.self, Order.self]
-        static let queries: [any ActorQuery<Self>.Type] = [Total.self]
+        static let messages: [any ActorMessage<Self>.Type] = [Increment.self]
         var total = 0
-
-        mutating func increment() -> Int {
-            total += 1
-            return total
-        }
     }
 
     private struct Increment: ActorMessage {
         static let name = "increment"
-        func apply(to counter: inout Counter) -> Int { counter.increment() }
-    }
 
-    /// A message of an ordinary size.
-    private struct Order: ActorMessage {
-        struct Line: Codable { var article = "tea-0042", count = 2, cents = 499 }
-        static let name = "order"
-        var number = 1_234_567, customer = "customer-1234", isGift = false, currency = "EUR"
-        var lines = [Line(), Line(), Line()]
-        func apply(to counter: inout Counter) -> Int { counter.increment() }
-    }
-
-    private struct Total: ActorQuery {
-        static let name = "total"
-        func answer(from counter: Counter) -> Int { counter.total }
+        func apply(to counter: inout Counter) -> Int {
+            counter.total += 1
+            return counter.total
+        }
     }
 
     private enum Service: ActorService {
         static let actors: [any ReplicatedActor.Type] = [Counter.self]
+        static let groupCount = ProcessInfo.processInfo.environment["GROUP_COUNT"].flatMap { Int($0) } ?? 32
         static func allows(_ call: ActorCall) -> Bool { true }
     }
 
@@ -52,31 +37,55 @@ struct Remote {
             hosts: site.hosts(3), bootstrap: true, logger: site.logger
         ) { host in
             try await host.untilReady()
-            FileHandle.standardOutput.write(Data("ready\n".utf8))
+            printAtOnce("ready")
             try await Task.sleep(for: .seconds(1_000_000))
         }
     }
 
-    func measure(hosts: [Int32], for duration: Duration) async throws -> Figures {
+    /// Prints `measuring` after each warm-up, and then the cost as JSON. Benchmarks/measure counts allocations and system
+    /// calls between the two lines.
+    func measure(callerCounts: [Int], for duration: Duration) async throws {
+        let input = Pipe()
+        var hosts: [Process] = []
+        defer {
+            try? input.fileHandleForWriting.close()
+            for host in hosts { host.waitUntilExit() }
+        }
+        let outputs = [Pipe(), Pipe(), Pipe()]
+        for (id, output) in zip(1..., outputs) {
+            let host = Process()
+            host.executableURL = Bundle.main.executableURL
+            host.arguments = ["host", "\(id)", site.path]
+            host.standardInput = input.fileHandleForReading
+            host.standardOutput = output
+            try host.run()
+            hosts.append(host)
+        }
+        guard outputs.allSatisfy({ !$0.fileHandleForReading.availableData.isEmpty }) else {
+            throw Failure("a host did not start")
+        }
+        let processes = hosts.map(\.processIdentifier)
+        try await run(callerCounts.map { Load(callerCount: $0, actors: 0..<1024, others: processes) }, for: duration)
+    }
+
+    private func run(_ loads: [Load], for duration: Duration) async throws {
         var options = ActorClient<Service>.Options()
         options.timeout = .seconds(60)
         let endpoints = Array(site.hosts(3).values)
-        return try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) {
-            client in
-            func run(
-                callerCount: Int = 1024,
-                _ call: @escaping @Sendable (ActorReference<Service, Counter>) async throws -> Int
-            ) async throws -> Load.Cost {
-                let load = Load(callerCount: callerCount, actors: 0..<1024, others: hosts)
-                return try await load.measure(for: duration) { try await call(client.actor(Counter.self, $0)) }
+        try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) { client in
+            let increment: @Sendable (String) async throws -> Int = {
+                try await client.actor(Counter.self, $0).send(Increment())
             }
-            let increments = try await run { try await $0.send(Increment()) }
-            return [
-                .increments: increments.rate, .incrementTime: increments.microseconds,
-                .orderTime: try await run { try await $0.send(Order()) }.microseconds,
-                .queryTime: try await run { try await $0.read(Total()) }.microseconds,
-                .oneCaller: try await run(callerCount: 1) { try await $0.send(Increment()) }.rate,
-            ]
+            for (place, load) in loads.enumerated() {
+                // In their first seconds, hosts spread their leaders and write the reserve of their log.
+                let warmUp = place == 0 ? duration / 2 : duration / 8
+                _ = try await load.measure(for: warmUp, increment)
+                printAtOnce("measuring")
+                let cost = try await load.measure(for: duration, increment)
+                printAtOnce(String(decoding: try JSONEncoder().encode(cost), as: UTF8.self))
+            }
         }
     }
+
+    private func printAtOnce(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 }

@@ -2,10 +2,10 @@ internal import Foundation
 internal import RaftRuntime
 
 /// The certificates and directories of up to three hosts and a client.
-struct Site: Codable {
+struct Site {
     let path: String
     /// Hosts listen on the ports above it.
-    var port = 22100
+    let port = 22100
 
     var logger: Logger {
         var logger = Logger(label: "raft")
