@@ -1,4 +1,4 @@
-// Counters in NATS JetStream, for `actor-benchmark table --nats PATH`: three server processes, mutual TLS, and a counter
+// Counters in NATS JetStream, for Benchmarks/measure: three server processes, mutual TLS, and a counter
 // stream with three replicas that syncs every write. Each increment has an id, so that a repetition is not counted twice.
 //
 // It needs Linux, and nats-server 2.12 or later in PATH. To build it with Go 1.25 or later:
