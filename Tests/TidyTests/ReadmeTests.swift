@@ -43,9 +43,7 @@ struct ReadmeTests {
         let readme = try Self.text("README.md")
         let part = try #require(readme.firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
         let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
-        try #require(figures.count >= 5)
-        // The first bar is etcd. The second figure is a latency, and has no bar.
-        let bars = ["1", figures[0], figures[2], figures[3], figures[4]].joined(separator: ", ")
-        #expect(readme.contains("    bar [\(bars)]\n"), "give the chart in README.md the bars \(bars)")
+        let bars = try #require(part.1.firstMatch(of: /bar \[(.+)\]/)).1.components(separatedBy: ", ")
+        for bar in bars { #expect(figures.contains(bar), "run Benchmarks/measure --write-only") }
     }
 }

@@ -12,6 +12,9 @@ public protocol ActorService: SendableMetatype {
     /// All kinds of actors.
     static var actors: [any ReplicatedActor.Type] { get }
     /// The number of Raft groups over which the actors are hashed, from 1 to 256; 32 by default. It can never change.
+    ///
+    /// Fewer groups are faster, because more messages share a batch. But at most this many hosts can lead, and a slow
+    /// message delays its whole group. Take about two for each host that the service may ever have.
     static var groupCount: Int { get }
     /// The number of hosts that hold each group, if there are that many. From 1 to 7; 3 by default.
     static var replicaCount: Int { get }
