@@ -44,6 +44,9 @@ class PendingCall: @unchecked Sendable {
     /// Like ``part(at:)``, for a command that is in the log.
     func part(ofEntry index: LogIndex) -> PendingCall { self }
 
+    /// Whether it stands for several commands that can only fail together.
+    var failsAsGroup: Bool { false }
+
     /// Called on the last call of a run that the Applier has answered. A group may have more commands in the next run.
     func endRun() {}
 }

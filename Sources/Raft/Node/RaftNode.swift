@@ -73,8 +73,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         settings = configuration
         groupLimits = CommandGroup.Limits(configuration)
         hasTracer = configuration.tracer != nil
-        // A group of commands cannot be refused in part.
-        usesFastPath = configuration.usesFastPath && configuration.environment.traps?.isHolding != true
+        usesFastPath = configuration.usesFastPath
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
         self.bootstrap = bootstrap

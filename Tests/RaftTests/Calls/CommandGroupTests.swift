@@ -106,6 +106,16 @@ struct CommandGroupTests {
         #expect(after.withLock { $0 } == 2 && stage.outputs == [])
     }
 
+    @Test("If one command of a group is passed over, no caller hears that an applied command had no effect")
+    func passedOver() {
+        let stage = Stage(["a", "b"])
+        let entries = ApplierTests().words(["a", "b"], from: 1)
+        var run = FilteredRun([entries], calls: stage.places(1...2), hooks: nil)
+        TrappedEntries(skipped: [], passed: [entries.last: []]).passOver(in: &run)
+        #expect(stage.ended == [true, true])
+        #expect(stage.calls[0].error.code == .outcomeUnknown && stage.calls[0].error.outcome == .unknown)
+    }
+
     @Test("A call that fails by itself keeps its error, and the others get their outputs")
     func ownError() {
         let stage = Stage(["a", "b"])

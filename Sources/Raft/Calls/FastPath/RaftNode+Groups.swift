@@ -23,7 +23,10 @@ extension RaftNode {
     @inline(__always)
     func output(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         try checkCancellation()
-        guard usesFastPath, options.fitsGroup else { return try await ownOutput(of: command, options) }
+        // The other path refuses commands that are held.
+        guard usesFastPath, options.fitsGroup, traps?.isHolding != true else {
+            return try await ownOutput(of: command, options)
+        }
         let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
@@ -66,6 +69,7 @@ extension RaftNode {
     private func offer(_ commands: [Machine.Command], _ options: ProposalOptions) -> BatchCalls {
         let queue = usesFastPath ? AnsweredTasks.ofCurrentTask : nil
         let trace = trace(options)
+        let holds = traps?.isHolding == true ? traps : nil
         var calls = BatchCalls()
         withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, groupLimits.count)) { ends in
             var (payloads, count): ([UInt8], Int) = ([], 0)
@@ -84,6 +88,7 @@ extension RaftNode {
             for position in all.indices {
                 do throws(RaftError) {
                     let payload = try encode(all[position], options)
+                    if let refusal = holds?.refusal(of: payload[...], for: Machine.self) { throw refusal }
                     let fits = groupLimits.allow(count: count + 1, payloadBytes: payloads.count + payload.count)
                     if !fits || trace != nil { offerPart() }
                     if payloads.isEmpty { payloads = payload } else { payloads.append(contentsOf: payload) }

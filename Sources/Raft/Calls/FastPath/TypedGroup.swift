@@ -34,6 +34,8 @@ final class TypedGroup<Output: Sendable>: CommandGroup, @unchecked Sendable {
             return count
         }
 
+        override var failsAsGroup: Bool { group.count > 1 }
+
         override func endRun() { group.answer(first: group.outputCount) }
 
         override func failed(_ error: RaftError) { group.fail(error) }
