@@ -20,11 +20,13 @@ extension RaftNode {
         else { return stop() }
         let waiting = Locked<Block?>(Block(stop))
         loop.after(ReplayCheck.maximumStopDelay, Block { waiting.withLock { $0.take() }?.activate() })
-        triggerSnapshot { result in
-            guard let stop = waiting.withLock({ $0.take() }) else { return }
-            // Otherwise only a purge removes old snapshots, and a short log is not purged.
-            if case .success = result { try? store.prune(endingBefore: 0) }
-            stop.activate()
+        afterCatchingUp { [self] in
+            triggerSnapshot { result in
+                guard let stop = waiting.withLock({ $0.take() }) else { return }
+                // Otherwise only a purge removes old snapshots, and a short log is not purged.
+                if case .success = result { try? store.prune(endingBefore: 0) }
+                stop.activate()
+            }
         }
     }
 }

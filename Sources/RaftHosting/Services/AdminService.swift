@@ -61,7 +61,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
         }
         table.register(ClientMethods.triggerSnapshot, TriggerSnapshotRequest.init(decoding:)) { call, _ in
             audit.serve(call, .maintenance, scope + "make a snapshot") { call in
-                node.triggerSnapshot { Self.answer(call, $0) }
+                node.afterCatchingUp { node.triggerSnapshot { Self.answer(call, $0) } }
             }
         }
         table.register(ClientMethods.pushSnapshot, PushSnapshotRequest.init(decoding:)) { call, request in

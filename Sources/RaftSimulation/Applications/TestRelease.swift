@@ -50,6 +50,8 @@ struct TestSurroundings {
 extension SimulatedMember where Machine: Application {
     init(_ parts: NodeParts, application: sending Machine, in world: TestSurroundings) throws {
         let node = try parts.makeNode(application: application, wallClock: world.now)
+        // A test may read any node at any time, and its last command must be compared on all of them.
+        node.raft.commitWaiters.beginWait()
         node.setPerformer(
             EffectPerformer(maximumConcurrent: 16) { [loop = parts.loops.loop] effect, id, _, ended in
                 let error = world.perform(effect, id)

@@ -82,6 +82,19 @@ struct NoticeWaiverTests {
         withExtendedLifetime(statuses) {}
     }
 
+    @Test("Catching up for a snapshot asks for the commit, and ends also without it", arguments: [false, true])
+    func catchingUp(isAnswered: Bool) throws {
+        let stage = try Stage()
+        #expect(stage.append() == [true])
+        let callCount = Locked(0)
+        stage.node.afterCatchingUp { callCount.withLock { $0 += 1 } }
+        #expect(stage.takeWaivers() == [false])
+        #expect(callCount.withLock { $0 } == 0)
+        if isAnswered { stage.sendHeartbeats(for: .ms(100)) } else { stage.bench.loop.advance(.ms(400)) }
+        #expect(callCount.withLock { $0 } == 1)
+        #expect((stage.node.status.lastApplied == stage.last.index) == isAnswered)
+    }
+
     @Test("A withdrawal waits until the entries are durable")
     func durability() throws {
         let stage = try Stage()
