@@ -57,14 +57,29 @@ struct HeldTable {
 
     /// Asks every group, because a new leader reports its waiting messages only after it has caught up.
     static func repairAllGroups(_ request: RepairAgendaRequest, _ options: ClientOptions) async throws {
-        let rows = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1).rows }
-        var failure: Failure?
-        for group in rows?.map(\.replica.group) ?? [""] {
-            do { try await repair(request, in: group, options) } catch let error as Failure {
-                failure = Failure(error.code, (group.isEmpty ? "" : "group \(group): ") + error.message)
+        let timeout = options.timeout.duration
+        let failure = try await options.withAdmin(saysWaiting: false) { client, context -> Failure? in
+            guard let table = try? await GroupTable(client, context) else {
+                try await client.repair(request, timeout: timeout)
+                return nil
             }
+            return await repairGroups(of: table, request, client, timeout: timeout)
         }
         if let failure { throw failure }
+    }
+
+    /// Returns the last failure.
+    private static func repairGroups(
+        of table: GroupTable, _ request: RepairAgendaRequest, _ client: AdminClient, timeout: Duration
+    ) async -> Failure? {
+        var last: Failure?
+        for row in table.rows {
+            do { try await table.client(for: row, sharing: client).repair(request, timeout: timeout) } catch {
+                let failure = Failure(error)
+                last = Failure(failure.code, "group \(row.replica.group): \(failure.message)")
+            }
+        }
+        return last
     }
 
     var absence: String { silent.isEmpty ? "" : "; no answer from \(silent.joined(separator: ", "))" }

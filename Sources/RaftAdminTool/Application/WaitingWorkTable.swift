@@ -38,31 +38,41 @@ struct WaitingWorkTable {
 
     /// - Parameter limit: for each group.
     init(_ options: ClientOptions, limit: Int) async throws {
-        let table = try await options.withAdmin(saysWaiting: false) { try? await GroupTable($0, $1) }
-        // A leader with such work reports a problem, so the other groups can go on resting.
-        let groups = table?.rows.filter { $0.problem != nil }.map(\.replica.group) ?? [""]
-        let answers = await withTaskGroup(of: Answer.self) { tasks in
-            var answers: [Answer] = []
-            for (position, group) in groups.enumerated() {
-                if position >= 16, let answer = await tasks.next() { answers.append(answer) }
-                tasks.addTask { Answer(group: group, list: try? await Self.list(in: group, limit: limit, options)) }
+        let timeout = max(Self.patience, options.timeout.duration / 5)
+        let answers = try await options.withAdmin(saysWaiting: false) { client, context -> [Answer] in
+            guard let table = try? await GroupTable(client, context) else {
+                return [Answer(group: "", list: await Self.list(client, limit: limit, timeout: timeout))]
             }
-            for await answer in tasks { answers.append(answer) }
-            return answers
+            return await Self.askGroups(of: table, client, limit: limit, timeout: timeout)
         }
         self.init(answers)
     }
 
-    private static func list(in group: String, limit: Int, _ options: ClientOptions) async throws -> ListAgendaResponse
-    {
-        try await options.withAdmin(saysWaiting: false, inGroup: group.isEmpty ? nil : group) { client, _ in
-            let request = ListAgendaRequest(isForEffects: false, isForWaitingWork: true, limit: limit)
-            do {
-                return try await client.list(request, timeout: max(patience, options.timeout.duration / 5))
-            } catch let error as RaftClientError where error.code == .refused {
-                // The program is no application.
-                return ListAgendaResponse(items: [], count: 0)
+    private static func askGroups(
+        of table: GroupTable, _ client: AdminClient, limit: Int, timeout: Duration
+    ) async -> [Answer] {
+        // A leader with such work reports a problem, so the other groups can go on resting.
+        let rows = table.rows.filter { $0.problem != nil }
+        return await withTaskGroup(of: Answer.self) { tasks in
+            var answers: [Answer] = []
+            for (position, row) in rows.enumerated() {
+                if position >= 16, let answer = await tasks.next() { answers.append(answer) }
+                let group = row.replica.group
+                let own = table.client(for: row, sharing: client)
+                tasks.addTask { Answer(group: group, list: await list(own, limit: limit, timeout: timeout)) }
             }
+            for await answer in tasks { answers.append(answer) }
+            return answers
+        }
+    }
+
+    private static func list(_ client: AdminClient, limit: Int, timeout: Duration) async -> ListAgendaResponse? {
+        let request = ListAgendaRequest(isForEffects: false, isForWaitingWork: true, limit: limit)
+        do {
+            return try await client.list(request, timeout: timeout)
+        } catch {
+            // A refusal means that the program is no application.
+            return error.code == .refused ? ListAgendaResponse(items: [], count: 0) : nil
         }
     }
 

@@ -12,13 +12,16 @@ extension CallRouter {
     }
 
     /// Returns the router for a group; this one for nil, or if it is closed and so fails every call.
-    package func router(of name: String?) -> CallRouter {
+    ///
+    /// - Parameter hosts: where a new router looks for the group, in this order; by default at this client's endpoints.
+    package func router(of name: String?, on hosts: [String] = []) -> CallRouter {
         guard let name else { return self }
         return groups.withLock { groups in
             guard groups != nil else { return self }
             if let known = groups?[name] { return known }
             let router = CallRouter(
-                endpoints: endpoints, connector: Borrower(group: name, pool: pool), options: options, clock: clock,
+                endpoints: hosts.isEmpty ? endpoints : hosts, connector: Borrower(group: name, pool: pool),
+                options: options, clock: clock,
                 random: random, executor: executor, parent: self)
             groups?[name] = router
             return router
