@@ -1,5 +1,6 @@
 package import Logging
 public import Raft
+internal import RaftCodable
 
 /// One member of a cluster that runs an ``Application``. While it leads, it gives entries their time and fires the timers.
 ///
@@ -128,9 +129,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         } completion: { [front] replies in
             completion(
                 replies.map { reply in
-                    guard case .stored(let bytes) = reply, bytes.starts(with: Envelope.mark) else { return reply }
-                    return bytes.starts(with: front)
-                        ? .stored(bytes.dropFirst(front.count)) : .failure(Envelope.foreignSession)
+                    guard case .stored(let bytes) = reply, bytes.has(prefix: Envelope.mark) else { return reply }
+                    guard bytes.has(prefix: front) else { return .failure(Envelope.foreignSession) }
+                    return .stored(bytes[(bytes.startIndex + front.count)...])
                 })
         }
     }

@@ -5,7 +5,14 @@ public import Raft
 /// How a value that cannot be encoded is written: this byte begins no CBOR value. The reason follows, as text.
 private let unencodable: UInt8 = 0xFF
 
-func write(_ value: some Encodable, as kind: CBOR.Use, into bytes: inout [UInt8]) {
+func write<Value: Encodable>(_ value: Value, as kind: CBOR.Use, into bytes: inout [UInt8]) {
+    // The usual replies are a head alone, and need no draft.
+    if Value.self == Int.self, let number = UInt64(exactly: exactCast(value, as: Int.self)) {
+        return CBORCursor.Head.unsigned.put(number, into: &bytes)
+    }
+    if Value.self == Bool.self {
+        return bytes.append(exactCast(value, as: Bool.self) ? CBOR.Simple.yes : CBOR.Simple.no)
+    }
     do { try encode(value, as: kind, into: &bytes) } catch {
         bytes.append(unencodable)
         bytes += text(of: error).utf8

@@ -12,8 +12,6 @@ package struct ActorCallList: Sendable {
 
     /// The first two stand for all that the service does not declare.
     package private(set) var calls = [false, true].map { Call(kind: "(unknown)", name: "(unknown)", isQuery: $0) }
-    /// Returns why a message with this output was not applied; nil if it was.
-    package let refusal: @Sendable (_ output: ArraySlice<UInt8>) -> String?
     private let catalog: ActorCatalog
     private var messages: [ObjectIdentifier: Int] = [:]
     private var queries: [String: Int] = [:]
@@ -21,7 +19,6 @@ package struct ActorCallList: Sendable {
     package init<Service: ActorService>(of _: Service.Type) {
         func queryNames<Target: ReplicatedActor>(of _: Target.Type) -> [String] { Target.queries.map { $0.name } }
         catalog = .of(Service.self)
-        refusal = { ActorGroup<Service>.Output(decoding: $0).refusal }
         for kind in catalog.kinds {
             for handler in kind.handlers {
                 messages[ObjectIdentifier(handler)] = calls.count

@@ -25,6 +25,16 @@ final class ActorCatalog: Sendable {
                 ?? listed.compactMap { $0.replyFault }.first ?? Target.stateFault
         }
 
+        func handler<Message: ActorMessage>(of message: Message) throws(RaftError) -> ActorHandler {
+            guard let listed = handlers.first(where: { $0.type == Message.self }) else {
+                throw RaftError(
+                    .invalidConfiguration, "\(Message.self) is not listed in \(Message.Target.self).messages; add it")
+            }
+            // A subclass may have a name of its own.
+            let own = Swift.type(of: message)
+            return own == Message.self ? listed : try handler(named: own.name)
+        }
+
         func handler(named name: String) throws(RaftError) -> ActorHandler {
             if let handler = handlers.first(where: { $0.name == name }) { return handler }
             throw RaftError(

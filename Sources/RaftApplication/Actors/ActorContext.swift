@@ -3,49 +3,48 @@ public import Raft
 /// The id, time, timers, effects and messages of a ``ReplicatedActor``, while it applies a message or fires a timer.
 public struct ActorContext<Target: ReplicatedActor> {
     /// The id of the actor.
-    public internal(set) var id = ""
+    public let id: String
     /// The entry that is being applied. Its index rises with each message to this actor, so it can be a fencing token.
-    public internal(set) var entry = LogID.zero
+    public let entry: LogID
     /// The time at which the leader accepted the entry: see ``ApplicationContext/now``.
-    public internal(set) var now = LeaderTime(sinceEpoch: .zero)
+    public let now: LeaderTime
     /// The ``ActorService/version`` that the group had when the entry was written: see ``ApplicationContext/version``.
-    public internal(set) var version: UInt32 = 0
+    public let version: UInt32
     /// The identity of the client, such as `raft://prod/client/ann`. Nil unless a client has sent the message.
-    public internal(set) var caller: String?
+    public let caller: String?
     /// The actor that has sent the message or reply; nil if none has.
-    public internal(set) var sender: ActorAddress?
+    public let sender: ActorAddress?
     /// Whether this message has created the actor.
-    public internal(set) var isNew = false
+    public let isNew: Bool
     /// Random numbers that are the same on every replica: see ``ApplicationContext/random``.
-    public var random = RandomSource(seed: 0)
+    public var random: RandomSource
     /// The number of unfinished effects of all actors in this group. Refuse new work while there are too many.
-    public internal(set) var pendingEffectCount = 0
+    public var pendingEffectCount: Int { earlierEffectCount + requests.effects.count }
 
-    // The group's context has the service in its type, which an actor does not know. So changes are collected here.
-    var earliestDueTime = LeaderTime(nanoseconds: .min)
-    var earlierDueTime: ((Target.Timer) -> LeaderTime?)?
-    /// Nil until there is one, because even an empty array would look up its type.
-    private(set) var requests: ActorRequests<Target>?
-    var earlierMessages: RouteBacklogs?
-    /// Set by the default of ``ReplicatedActor/undelivered(_:in:)``.
-    var ignoresUndelivered = false
-    private(set) var isRemoved = false
-    private(set) var isRefused = false
+    @usableFromInline let earlierEffectCount: Int
+    @usableFromInline let agenda: ActorInvocation.Agenda
+    @usableFromInline var requests: ActorRequests
 
-    @inline(__always)
-    init() {}
-
-    private mutating func changeRequests(_ body: (inout ActorRequests<Target>) -> Void) {
-        var all = requests.take() ?? ActorRequests()
-        body(&all)
-        requests = all
+    @inlinable
+    init(_ invocation: ActorInvocation) {
+        id = invocation.id
+        entry = invocation.entry
+        now = invocation.now
+        version = invocation.version
+        caller = invocation.caller
+        sender = invocation.sender
+        isNew = invocation.isNew
+        random = invocation.random
+        earlierEffectCount = invocation.pendingEffectCount
+        agenda = invocation.agenda
+        requests = invocation.requests
     }
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
     ///
     /// A time that has passed counts as ``now``.
     public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) {
-        change(timer, to: max(time, earliestDueTime))
+        change(timer, to: max(time, agenda.earliestDueTime))
     }
 
     /// Sets a timer for `delay` after ``now``.
@@ -55,20 +54,17 @@ public struct ActorContext<Target: ReplicatedActor> {
     public mutating func cancelTimer(_ timer: Target.Timer) { change(timer, to: nil) }
 
     private mutating func change(_ timer: Target.Timer, to due: LeaderTime?) {
-        changeRequests { $0.timers.append(.init(timer: timer, due: due)) }
+        requests.timers.append(.init(timer: timer, due: due))
     }
 
     /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
     public func dueTime(of timer: Target.Timer) -> LeaderTime? {
-        if let change = requests?.timers.last(where: { $0.timer == timer }) { return change.due }
-        return earlierDueTime?(timer)
+        if let change = requests.timers.last(where: { timer == $0.timer as? Target.Timer }) { return change.due }
+        return agenda.dueTime?(timer, agenda.birth)
     }
 
     /// Asks for work outside the actor. The host that leads its group does it at least once.
-    public mutating func request(_ effect: Target.Effect) {
-        changeRequests { $0.effects.append(effect) }
-        pendingEffectCount += 1
-    }
+    public mutating func request(_ effect: Target.Effect) { requests.effects.append(effect) }
 
     /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to
     /// the same receiver. If it cannot be, it comes back to ``ReplicatedActor/undelivered(_:in:)``.
@@ -89,7 +85,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// arrived. Those of the current message are not counted, and those of other actors only once the log has them.
     /// Refuse new work while there are too many.
     public func backlog(to type: any ReplicatedActor.Type, _ id: String) -> Int {
-        earlierMessages?.count(from: address, to: ActorAddress(kind: type.kind, id: id)) ?? 0
+        agenda.backlogs?.count(from: address, to: ActorAddress(kind: type.kind, id: id)) ?? 0
     }
 
     private var address: ActorAddress { ActorAddress(kind: Target.kind, id: id) }
@@ -102,13 +98,13 @@ public struct ActorContext<Target: ReplicatedActor> {
     }
 
     private mutating func add(_ message: AddressedMessage, fault: String?) {
-        changeRequests { $0.messages.append(OutgoingMessage(message: message, fault: fault)) }
+        requests.messages.append(OutgoingMessage(message: message, fault: fault))
     }
 
     /// Removes the actor after this message or timer. The next message creates it anew.
     ///
     /// Its effects still run, and its messages arrive. Its timers never fire, but take memory until they are due: cancel distant ones.
-    public mutating func remove() { isRemoved = true }
+    public mutating func remove() { requests.isRemoved = true }
 
     /// Refuses this message: it does not create the actor, and its idempotency key is not stored. The sender gets the reply
     /// as usual, and can try again with the same key.
@@ -123,7 +119,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
     /// that again. Outside a message's `apply` it does nothing. Below cluster version 5, the key is stored all the same.
     public mutating func refuse() {
-        isRefused = true
-        if isNew { isRemoved = true }
+        requests.isRefused = true
+        if isNew { requests.isRemoved = true }
     }
 }

@@ -17,12 +17,7 @@ extension ActorGroup {
         public init<Message: ActorMessage>(_ message: Message, to id: String) throws(RaftError) {
             try ActorID.check(id)
             kind = try ActorCatalog.of(Service.self).kind(of: Message.Target.self)
-            guard let handler = kind.handlers.first(where: { $0.type == Message.self }) else {
-                throw RaftError(
-                    .invalidConfiguration, "\(Message.self) is not listed in \(Message.Target.self).messages; add it")
-            }
-            // A subclass may have a name of its own.
-            self.handler = type(of: message) == Message.self ? handler : try kind.handler(named: type(of: message).name)
+            handler = try kind.handler(of: message)
             self.id = id
             self.message = message
         }
@@ -30,10 +25,7 @@ extension ActorGroup {
         /// The same with an idempotency key: see ``ActorService/keyLifetime``.
         public init<Message: ActorMessage>(_ message: Message, to id: String, key: String) throws(RaftError) {
             try self.init(message, to: id)
-            guard (1...255).contains(key.utf8.count) else {
-                throw RaftError(.invalidConfiguration, "the key has \(key.utf8.count) bytes; it must have 1 to 255")
-            }
-            self.key = MessageKey(text: key, seconds: Service.keySeconds)
+            self.key = try MessageKey(checking: key, seconds: Service.keySeconds)
         }
 
         public var requiredVersion: UInt32 { message.requiredVersion }
@@ -76,19 +68,14 @@ extension ActorGroup {
         fileprivate let content: ActorHandler.Reply
 
         init(_ content: ActorHandler.Reply) { self.content = content }
-        init(refusing reason: String) { content = .unread((Self.refusalMark + reason.utf8)[...]) }
+        init(refusing reason: String) { content = ActorHandler.Reply(refusing: reason) }
         public init(decoding bytes: ArraySlice<UInt8>) { content = .unread(bytes) }
         public func encode(into bytes: inout [UInt8]) { content.encode(into: &bytes) }
 
-        /// Neither CBOR nor an error's text begins like this.
-        private static var refusalMark: [UInt8] { [0xFF, 0xFF] }
-
         /// Why the message was not applied; nil if it was.
         package var refusal: String? {
-            guard case .unread(let bytes) = content, bytes.first == 0xFF, bytes.starts(with: Self.refusalMark) else {
-                return nil
-            }
-            return String(decoding: bytes.dropFirst(2), as: UTF8.self)
+            guard case .unread(let bytes) = content else { return nil }
+            return ActorHandler.Reply.refusal(in: bytes)
         }
 
         /// Returns it as the reply to a type of message.
@@ -97,10 +84,7 @@ extension ActorGroup {
         ///   if it has another form; that message was applied all the same.
         public func reply<Message: ActorMessage>(to _: Message.Type) throws(RaftError) -> Message.Reply {
             if let refusal { throw RaftError(.invalidConfiguration, refusal) }
-            do { return try content.read() } catch {
-                throw RaftError(
-                    .corrupt, "\(Message.name) was applied, but its reply cannot be read: \(error)", outcome: .unknown)
-            }
+            do { return try content.read() } catch { throw RaftError(unreadableReplyTo: Message.name, error) }
         }
     }
 }

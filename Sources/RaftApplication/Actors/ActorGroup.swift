@@ -51,6 +51,21 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
                 command.message, by: command.handler, to: ActorID(command.id), in: &context))
     }
 
+    /// Applies an entry's message without making a ``Command`` of it.
+    @inline(__always)
+    mutating func apply(
+        encoded bytes: ArraySlice<UInt8>, at cursor: inout CommandCursor, in context: inout ApplicationContext<Self>
+    ) throws -> Output {
+        let head = try MessageHead(of: bytes)
+        // A key is stored with a digest of the decoded message.
+        guard let body = head.bodyWithoutKey else { return try decodeAndApply(bytes, at: &cursor, in: &context) }
+        let kind = try head.kind(in: catalog)
+        let handler = try head.handler(in: kind)
+        let id = ActorID(try head.id())
+        if !context.keys.isEmpty { context.keys.forget(through: context.now) }
+        return Output(try tables[kind.position].apply(encoded: body, at: &cursor, by: handler, to: id, in: &context))
+    }
+
     public mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws {
         try tables[catalog.kind(named: timer.kind).position].fire(timer, in: &context)
     }

@@ -1,3 +1,4 @@
+internal import Raft
 internal import Synchronization
 
 /// What a node needs of an application that holds actors.
@@ -22,6 +23,10 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
     let requiredVersion: @Sendable (AddressedMessage) throws -> UInt32
+    /// Decodes and applies a client's message.
+    let apply:
+        @Sendable (inout Machine, ArraySlice<UInt8>, inout CommandCursor, inout ApplicationContext<Machine>) throws ->
+            Machine.Output
     /// Applies a message from another actor. The route is for its reply.
     let receive:
         @Sendable (inout Machine, AddressedMessage, MessageRoute, inout ApplicationContext<Machine>) throws -> Void
@@ -73,6 +78,7 @@ extension ActorGroup {
             receiver: { ActorAddress(kind: $0.kind.name, id: $0.id) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
+            apply: { try $0.apply(encoded: $1, at: &$2, in: &$3) },
             receive: { try $0.receive($1, answeringOn: $2, in: &$3) },
             inspect: { try prepare($0, from: $1, on: $2) })
     }

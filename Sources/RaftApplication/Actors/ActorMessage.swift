@@ -24,11 +24,19 @@ public protocol ActorMessage<Target>: Codable, Sendable {
 
     /// The same with the actor's id, the time, timers, effects and messages to other actors.
     func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply
+
+    /// For the library. Do not implement it.
+    @_documentation(visibility: internal)
+    static var messageHooks: MessageHooks { get }
 }
 
 extension ActorMessage {
     public static var isOpenToClients: Bool { true }
     public var requiredVersion: UInt32 { 0 }
+
+    @inlinable
+    @_documentation(visibility: internal)
+    public static var messageHooks: MessageHooks { MessageHooks(Self.self) }
 }
 
 extension ActorMessage where PlainTarget == Never {
@@ -37,13 +45,13 @@ extension ActorMessage where PlainTarget == Never {
 
     /// For unit tests: applies the message at time zero, and discards its timers, effects and messages.
     public func apply(to actor: inout Target, id: String = "") -> Reply {
-        var context = ActorContext<Target>()
-        context.id = id
+        var context = ActorContext<Target>(ActorInvocation(id: id))
         return apply(to: &actor, in: &context)
     }
 }
 
 extension ActorMessage where PlainTarget == Target {
     /// Calls the form without a context.
+    @inlinable
     public func apply(to actor: inout Target, in context: inout ActorContext<Target>) -> Reply { apply(to: &actor) }
 }

@@ -37,17 +37,17 @@ package struct ActorOutcome: Encodable {
 
     private enum CodingKeys: CodingKey { case actor, state, reply, timers, effects, sent }
 
-    init<Target>(
-        of cause: String, state: Target, reply: ActorHandler.Reply?, _ context: ActorContext<Target>,
+    init<Target: ReplicatedActor>(
+        of cause: String, state: Target, reply: ActorHandler.Reply, _ invocation: ActorInvocation,
         _ catalog: ActorCatalog
     ) {
-        actor = Target.name(of: ActorID(context.id))
+        actor = Target.name(of: ActorID(invocation.id))
         self.cause = cause
-        if !context.isRemoved { self.state = state }
-        let requests = context.requests ?? ActorRequests()
+        let requests = invocation.requests
+        if !requests.isRemoved { self.state = state }
         timers = requests.timers.map { Timer(timer: Value(value: $0.timer), due: $0.due?.nanoseconds) }
         effects = requests.effects.map { Value(value: $0) }
-        if case .value(let value)? = reply { self.reply = Value(value: value) }
+        if case .value(let value) = reply { self.reply = Value(value: value) }
         for message in requests.messages.map({ $0.message }) {
             // Equal messages can have different bytes.
             guard let handler = try? catalog.kind(named: message.receiver.kind).handler(named: message.name),

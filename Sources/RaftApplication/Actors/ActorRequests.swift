@@ -1,14 +1,21 @@
-/// The timers, effects and messages that an actor has asked for in one call, each in their order.
-struct ActorRequests<Target: ReplicatedActor> {
+/// What an actor has asked for in one call. Timers, effects and messages are each in their order.
+@usableFromInline
+struct ActorRequests {
     struct TimerChange {
-        let timer: Target.Timer
+        let timer: any Codable & Hashable & Sendable
         /// Nil cancels the timer.
         let due: LeaderTime?
     }
 
     var timers: [TimerChange] = []
-    var effects: [Target.Effect] = []
+    var effects: [any Codable & Sendable] = []
     var messages: [OutgoingMessage] = []
+    var isRemoved = false
+    var isRefused = false
+    /// Set by the default of ``ReplicatedActor/undelivered(_:in:)``.
+    var ignoresUndelivered = false
+
+    var changesAgenda: Bool { !timers.isEmpty || !effects.isEmpty || !messages.isEmpty }
 }
 
 struct OutgoingMessage {

@@ -5,12 +5,21 @@ internal import Raft
 extension ActorTable {
     typealias Context<Service: ActorService> = ApplicationContext<ActorGroup<Service>>
 
+    /// Applies the bytes of a message, with the code that is specialized for its type.
+    @inline(__always)
+    mutating func apply<Service>(
+        encoded message: ArraySlice<UInt8>, at cursor: inout CommandCursor, by handler: ActorHandler, to id: ActorID,
+        in context: inout Context<Service>
+    ) throws -> ActorHandler.Reply {
+        try invoke(id, by: "message \(handler.name)", in: &context) {
+            try handler.hooks.apply(message, &cursor, handler, &$0, &$1)
+        }
+    }
+
     mutating func apply<Service, Message: ActorMessage>(
         _ message: Message, by handler: ActorHandler, to id: ActorID, in context: inout Context<Service>
     ) throws -> ActorHandler.Reply {
-        try change(Message.Target.self, id, by: "message \(handler.name)", in: &context) {
-            handler.erase(message.apply(to: &$0, in: &$1))
-        }
+        try invoke(id, by: "message \(handler.name)", in: &context) { try $0.apply(message, by: handler, during: &$1) }
     }
 
     mutating func fire<Service>(_ timer: ActorGroup<Service>.Timer, in context: inout Context<Service>) throws {
@@ -38,80 +47,108 @@ extension ActorTable {
         _ message: UndeliveredMessage, to id: ActorID, in context: inout Context<Service>
     ) throws -> Bool {
         func tell<Target: ReplicatedActor>(_ type: Target.Type) throws -> Bool {
+            var isHandled = false
             try change(type, id, by: "undelivered", in: &context) { actor, context in
                 actor.undelivered(message, in: &context)
-                return !context.ignoresUndelivered
+                isHandled = !context.requests.ignoresUndelivered
             }
+            return isHandled
         }
         guard birth(of: id) != nil else { return false }
         return try tell(target)
     }
 
-    // The rare steps are functions that are not inlined, because this would else look up their types for every message.
+    private mutating func change<Service, Target: ReplicatedActor>(
+        _ type: Target.Type, _ id: ActorID, by cause: String, in outer: inout Context<Service>,
+        _ body: (inout Target, inout ActorContext<Target>) -> Void
+    ) throws {
+        _ = try invoke(id, by: cause, in: &outer) { table, invocation in
+            try table.changeState(of: type, during: &invocation) { state, invocation in
+                invocation.withContext(for: type) { body(&state, &$0) }
+                return .nothing
+            }
+        }
+    }
+
+    /// Creates the actor if it does not exist, completes the invocation with its birth, and passes its state to `body`.
+    @usableFromInline
+    mutating func changeState<Target: ReplicatedActor>(
+        of _: Target.Type, during invocation: inout ActorInvocation,
+        _ body: (inout Target, inout ActorInvocation) -> ActorHandler.Reply
+    ) throws -> ActorHandler.Reply {
+        let index = invocation.entry.index.rawValue
+        let cell: Cell<Target> = try cellToChange(of: ActorID(invocation.id), birth: index)
+        invocation.agenda.birth = cell.birth
+        invocation.isNew = cell.birth == index
+        return body(&cell.state, &invocation)
+    }
+
+    /// Prepares an invocation for `body`, which calls ``changeState(of:during:_:)``. Then does what the actor has asked for.
+    ///
+    /// The rare steps are functions that are not inlined, because this would else look up their types for every message.
     @inline(__always)
-    private mutating func change<Service, Target: ReplicatedActor, Reply>(
-        _: Target.Type, _ id: ActorID, by cause: @autoclosure () -> String, in outer: inout Context<Service>,
-        _ body: (inout Target, inout ActorContext<Target>) -> Reply
-    ) throws -> Reply {
-        let cell: Cell<Target> = try cellToChange(of: id, birth: outer.entry.index.rawValue)
-        var context = ActorContext<Target>()
-        context.id = id.text
-        context.entry = outer.entry
-        context.now = outer.now
-        context.version = outer.version
-        context.caller = outer.caller
-        context.sender = outer.sender
-        context.isNew = cell.birth == outer.entry.index.rawValue
-        context.random = outer.random
-        context.pendingEffectCount = outer.effects.count
-        context.earliestDueTime = outer.earliestDueTime
-        if outer.timers.queue.count > 0 { Self.showTimers(of: outer, to: &context, birth: cell.birth) }
+    private mutating func invoke<Service>(
+        _ id: ActorID, by cause: @autoclosure () -> String, in outer: inout Context<Service>,
+        _ body: (inout ActorTable, inout ActorInvocation) throws -> ActorHandler.Reply
+    ) throws -> ActorHandler.Reply {
+        var invocation = ActorInvocation(
+            id: id.text, entry: outer.entry, now: outer.now, version: outer.version, caller: outer.caller,
+            sender: outer.sender, random: outer.random, pendingEffectCount: outer.effects.count)
+        invocation.agenda.earliestDueTime = outer.earliestDueTime
+        if hasTimers, outer.timers.queue.count > 0 { showTimers(of: outer, to: &invocation) }
         if outer.messageStore.waitingCount > 0 {
-            context.earlierMessages = RouteBacklogs(outer.messageStore, groupCount: Service.groupCount)
+            invocation.agenda.backlogs = RouteBacklogs(outer.messageStore, groupCount: Service.groupCount)
         }
-        let reply = body(&cell.state, &context)
+
+        let reply = try body(&self, &invocation)
+
         // With a second reference, the next change would copy all timers or messages.
-        context.earlierDueTime = nil
-        context.earlierMessages = nil
-        outer.random = context.random
-        if observer != nil { report(cause(), of: Service.self, cell.state, reply, context) }
-        if let requests = context.requests {
-            Self.pass(requests, to: &outer, id, birth: cell.birth, isRemoved: context.isRemoved)
+        invocation.agenda.dueTime = nil
+        invocation.agenda.backlogs = nil
+        outer.random = invocation.random
+        if observer != nil { try report(cause(), of: Service.self, reply, invocation) }
+        if invocation.requests.changesAgenda {
+            pass(invocation.requests, to: &outer, id, birth: invocation.agenda.birth)
         }
-        if context.isRefused { outer.isMessageRefused = true }
-        if context.isRemoved { remove(id) }
+        if invocation.requests.isRefused { outer.isMessageRefused = true }
+        if invocation.requests.isRemoved { remove(id) }
         return reply
     }
 
     @inline(never)
-    private func report<Target, Reply>(
-        _ cause: String, of service: any ActorService.Type, _ state: Target, _ reply: Reply,
-        _ context: ActorContext<Target>
-    ) {
-        observer?.actorWasCalled(in: context.entry.index) {
-            ActorOutcome(of: cause, state: state, reply: reply as? ActorHandler.Reply, context, .of(service))
+    private func report(
+        _ cause: String, of service: any ActorService.Type, _ reply: ActorHandler.Reply, _ invocation: ActorInvocation
+    ) throws {
+        func report<Target: ReplicatedActor>(_: Target.Type) throws {
+            guard let state: Target = try state(of: ActorID(invocation.id)) else { return }
+            observer?.actorWasCalled(in: invocation.entry.index) {
+                ActorOutcome(of: cause, state: state, reply: reply, invocation, .of(service))
+            }
+        }
+        try report(target)
+    }
+
+    @inline(never)
+    private func showTimers<Service>(of outer: Context<Service>, to invocation: inout ActorInvocation) {
+        let id = ActorID(invocation.id)
+        invocation.agenda.dueTime = { [target, timers = outer.timers, now = outer.dueTimeOfHeld] timer, birth in
+            timers.dueTime(of: .init(kind: target.kind, id: id, birth: birth, value: timer), ifHeld: now)
         }
     }
 
     @inline(never)
-    private static func showTimers<Service, Target>(
-        of outer: Context<Service>, to context: inout ActorContext<Target>, birth: UInt64
-    ) {
-        context.earlierDueTime = { [timers = outer.timers, id = ActorID(context.id), now = outer.dueTimeOfHeld] in
-            timers.dueTime(of: .init(kind: Target.kind, id: id, birth: birth, value: $0), ifHeld: now)
-        }
-    }
-
-    @inline(never)
-    private static func pass<Service, Target>(
-        _ requests: ActorRequests<Target>, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64,
-        isRemoved: Bool
+    private func pass<Service>(
+        _ requests: ActorRequests, to outer: inout Context<Service>, _ id: ActorID, birth: UInt64
     ) {
         for change in requests.timers {
-            let key = ActorGroup<Service>.Timer(kind: Target.kind, id: id, birth: birth, value: change.timer)
-            if let due = change.due, !isRemoved { outer.setTimer(key, at: due) } else { outer.cancelTimer(key) }
+            let key = ActorGroup<Service>.Timer(kind: target.kind, id: id, birth: birth, value: change.timer)
+            if let due = change.due, !requests.isRemoved {
+                outer.setTimer(key, at: due)
+            } else {
+                outer.cancelTimer(key)
+            }
         }
-        for effect in requests.effects { outer.request(.init(kind: Target.kind, id: id.text, value: effect)) }
+        for effect in requests.effects { outer.request(.init(kind: target.kind, id: id.text, value: effect)) }
         let (stamp, version) = (outer.stamp, outer.version)
         for outgoing in requests.messages {
             let message = outgoing.message

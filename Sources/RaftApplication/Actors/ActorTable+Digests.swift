@@ -3,6 +3,7 @@ internal import RaftCodable
 
 extension ActorTable: Encodable {
     /// Writes a dictionary of the states by id. Digests and fingerprints get its hashes without it.
+    @usableFromInline
     func encode(to encoder: any Encoder) throws {
         func encode<Target: ReplicatedActor>(_ type: Target.Type) throws {
             let contents = try usableContents()

@@ -6,6 +6,7 @@ internal import Synchronization
 ///
 /// Only its methods are generic. A generic table would not be specialized for a program's types, so its dictionary would
 /// look up types at run time for each message.
+@usableFromInline
 struct ActorTable: Sendable {
     /// Keeps the state out of the dictionary, where each empty slot and each copy for a snapshot would have its size.
     class AnyCell: @unchecked Sendable {
@@ -47,6 +48,7 @@ struct ActorTable: Sendable {
     }
 
     let target: any ReplicatedActor.Type
+    let hasTimers: Bool
     let observer: (any ActorObserver)?
     /// Invariant: each cell is a ``Cell`` of ``target``. The catalog gives each table only the messages of its kind.
     private(set) var store = ActorStore()
@@ -60,6 +62,7 @@ struct ActorTable: Sendable {
         observer: (any ActorObserver)? = nil
     ) {
         self.target = target
+        hasTimers = target.hasTimerType
         self.recentChanges = recentChanges
         self.observer = observer
     }
@@ -219,5 +222,7 @@ struct ActorTable: Sendable {
 }
 
 extension ReplicatedActor {
+    fileprivate static var hasTimerType: Bool { Timer.self != Never.self }
+
     static func name(of id: ActorID) -> String { "\(kind) \(id.text.debugDescription)" }
 }

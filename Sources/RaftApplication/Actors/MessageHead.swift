@@ -69,9 +69,12 @@ struct MessageHead {
         TrapSubject(message: try text(at: nameRange), to: try text(at: kindRange), try id())
     }
 
+    /// The bytes of the message; nil if it has an idempotency key.
+    var bodyWithoutKey: ArraySlice<UInt8>? { bytes.first == Self.listOfFour ? bytes[nameRange.upperBound...] : nil }
+
     /// The idempotency key, if there is one, and the bytes of the message.
     func keyAndBody() throws -> (MessageKey?, ArraySlice<UInt8>) {
-        guard bytes.first == Self.listOfSix else { return (nil, bytes[nameRange.upperBound...]) }
+        if let bodyWithoutKey { return (nil, bodyWithoutKey) }
         let keyRange = try Self.rangeOfText(at: nameRange.upperBound, in: bytes)
         var reader = ByteReader(bytes[keyRange.upperBound...], of: "message to an actor")
         guard try reader.take(UInt8.self) == Self.fourByteNumber else { throw Self.malformed }

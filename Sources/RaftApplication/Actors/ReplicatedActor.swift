@@ -62,7 +62,7 @@ extension ReplicatedActor {
     public mutating func gaveUp(on effect: Effect, reason: String, in context: inout ActorContext<Self>) {}
 
     public mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>) {
-        context.ignoresUndelivered = true
+        context.requests.ignoresUndelivered = true
     }
 }
 

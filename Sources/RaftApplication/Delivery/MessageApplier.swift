@@ -6,7 +6,7 @@ final class MessageApplier<Machine: Application>: Sendable {
     let holdsAllGroups: Bool
     /// Hears that a snapshot has taken its view of the state.
     let onSnapshot = LockedFunction<Void>()
-    private let actors: ActorHooks<Machine>
+    let actors: ActorHooks<Machine>
     /// Nil until the node has led.
     private let batchLimit = Locked<BatchLimit?>(nil)
 

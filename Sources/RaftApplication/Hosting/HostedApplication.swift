@@ -62,6 +62,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         into outputs: inout [HostedOutput<Machine.Output>]
     ) throws {
         outputs.reserveCapacity(batch.maximumCount)
+        let applyMessage = messageApplier?.actors.apply
         var cursor = CommandCursor(batch)
         defer { cursor.end() }
         do {
@@ -73,22 +74,20 @@ public struct HostedApplication<Machine: Application>: StateMachine {
                     outputs.append(try applyOther(item, of: batch, &cursor))
                     continue
                 }
-                let command = try Machine.Command(decoding: item.bytes[front.end...])
-                cursor.noteDecoded()
-                outputs.append(try apply(command, at: item.id, front.time, for: front.caller))
+                context.begin(item.id, at: front.time, for: front.caller)
+                let bytes = item.bytes[front.end...]
+                let output =
+                    if let applyMessage {
+                        try applyMessage(&application, bytes, &cursor, &context)
+                    } else {
+                        try application.decodeAndApply(bytes, at: &cursor, in: &context)
+                    }
+                outputs.append(HostedOutput(output, caller: front.caller))
             }
         } catch {
             cursor.noteError()
             throw error
         }
-    }
-
-    @inline(__always)
-    private mutating func apply(
-        _ command: Machine.Command, at id: LogID, _ time: LeaderTime, for caller: String?
-    ) throws -> HostedOutput<Machine.Output> {
-        context.begin(id, at: time, for: caller)
-        return HostedOutput(try application.apply(command, in: &context), caller: caller)
     }
 
     @inline(never)
@@ -123,7 +122,9 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         case .bare(let command):
             context.begin(id, at: context.now, for: nil)
             return HostedOutput(bare: try context.withoutTime { try application.apply(command, in: &$0) })
-        case .command(let command, let time, let caller): return try apply(command, at: id, time, for: caller)
+        case .command(let command, let time, let caller):
+            context.begin(id, at: time, for: caller)
+            return HostedOutput(try application.apply(command, in: &context), caller: caller)
         case .repair(let time, .giveUp(let effectID, let reason?)):
             context.begin(id, at: time, for: nil)
             if let effect = context.effects[effectID] {
@@ -216,6 +217,18 @@ extension HostedApplication {
         state.include(TimerTable<Machine.Timer>.Record.self)
         state.include(PendingEffects<Machine.Effect>.Record.self)
         return state
+    }
+}
+
+extension Application {
+    /// Not inlined, because the caller would then look up the type of the command even if it needs none.
+    @inline(never)
+    mutating func decodeAndApply(
+        _ bytes: ArraySlice<UInt8>, at cursor: inout CommandCursor, in context: inout ApplicationContext<Self>
+    ) throws -> Output {
+        let command = try Command(decoding: bytes)
+        cursor.noteDecoded()
+        return try apply(command, in: &context)
     }
 }
 

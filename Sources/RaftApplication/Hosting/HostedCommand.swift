@@ -58,7 +58,7 @@ enum Envelope {
 
     /// Replaces the time of the valid command at this place of the payload.
     static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at command: Range<Int>) {
-        guard payload[command].starts(with: mark) else { return }
+        guard payload[command].has(prefix: mark) else { return }
         let place = command.lowerBound + mark.count + 1
         withUnsafeBytes(of: time.nanoseconds.littleEndian) {
             payload.replaceSubrange(place..<place + $0.count, with: $0)

@@ -7,6 +7,15 @@ struct MessageKey: Sendable {
     let seconds: UInt32
 }
 
+extension MessageKey {
+    init(checking text: String, seconds: UInt32) throws(RaftError) {
+        guard (1...255).contains(text.utf8.count) else {
+            throw RaftError(.invalidConfiguration, "the key has \(text.utf8.count) bytes; it must have 1 to 255")
+        }
+        self.init(text: text, seconds: seconds)
+    }
+}
+
 extension ActorGroup {
     /// Whether a message has a key that the group remembers.
     static func knowsKey(of command: Command, caller: String?, in context: ApplicationContext<Self>) -> Bool {

@@ -133,6 +133,10 @@ extension ArraySlice<UInt8> {
         withPart(range) { part in bytes.withUnsafeBufferPointer { part.hasSameBytes(as: $0) } }
     }
 
+    package func has(prefix: [UInt8]) -> Bool {
+        count >= prefix.count && has(prefix, at: startIndex..<startIndex + prefix.count)
+    }
+
     package func has(utf8 text: String, at range: Range<Int>) -> Bool {
         var text = text
         return text.withUTF8 { bytes in withPart(range) { $0.hasSameBytes(as: bytes) } }

@@ -34,18 +34,15 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         _ message: Message, optionalKey key: String?, _ timeout: Duration?
     ) async throws(RaftClientError) -> Message.Reply {
         do throws(RaftClientError) {
-            let command: ActorGroup<Service>.Command
-            do throws(RaftError) {
-                if let key {
-                    command = try .init(message, to: id, key: key)
-                } else {
-                    command = try .init(message, to: id)
-                }
-            } catch { throw RaftClientError(.refused, error.message) }
+            let encoded: ClientMessage
+            do throws(RaftError) { encoded = try ClientMessage(message, to: id, key: key, in: Service.self) } catch {
+                throw RaftClientError(.refused, error.message)
+            }
             let span = group.tracer?.begin("\(Target.kind)/\(Message.name)")
-            let output = try await group.propose(command, in: span, timeout: timeout)
-            do { return try output.reply(to: Message.self) } catch {
-                throw RaftClientError(output.refusal == nil ? .outcomeUnknown : .refused, error.message)
+            let output = try await group.propose(encoded: encoded.bytes, in: span, timeout: timeout)[...]
+            if let reason = ClientMessage.refusal(in: output) { throw RaftClientError(.refused, reason) }
+            do throws(RaftError) { return try encoded.reply(in: output) } catch {
+                throw RaftClientError(.outcomeUnknown, error.message)
             }
         } catch {
             var error = error

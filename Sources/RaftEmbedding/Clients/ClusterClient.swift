@@ -84,24 +84,26 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     public func propose(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
         -> Machine.Output
     where Machine.Output: ReplicatedOutput {
-        try await propose(command, in: tracer?.begin(ClientMethods.propose.name), timeout: timeout)
-    }
-
-    /// - Parameter span: ends with the call.
-    func propose(_ command: Machine.Command, in span: (any CallSpan)?, timeout: Duration?) async throws(RaftClientError)
-        -> Machine.Output
-    where Machine.Output: ReplicatedOutput {
+        let span = tracer?.begin(ClientMethods.propose.name)
         var bytes: [UInt8] = []
         DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
+        let output = try await propose(encoded: bytes, in: span, timeout: timeout)
+        do { return try Machine.Output(decoding: output[...]) } catch {
+            throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
+        }
+    }
+
+    /// Ends the span, and returns the bytes of the output.
+    func propose(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?) async throws(RaftClientError)
+        -> [UInt8]
+    {
         let output: [UInt8]
         do { output = try await router.propose(bytes, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
             throw error
         }
         span?.end(failure: nil)
-        do { return try Machine.Output(decoding: output[...]) } catch {
-            throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
-        }
+        return output
     }
 
     /// Returns the answer to a query.

@@ -40,7 +40,7 @@ final class ObservedCall: Sendable {
 
     func end(_ position: Int, with result: Responder.CallResult) {
         var failure = result.failure
-        if case .success(let output) = result, let reason = monitor.list?.refusal(output) {
+        if case .success(let output) = result, monitor.list != nil, let reason = ClientMessage.refusal(in: output) {
             failure = RPCStatus(refusing: reason)
         }
         if callerSpan != nil { state.withLock { $0.span.take() }?.end(failure: failure?.message) }
