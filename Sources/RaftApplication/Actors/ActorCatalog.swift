@@ -42,6 +42,22 @@ final class ActorCatalog: Sendable {
         }
     }
 
+    /// A reference that is set once. `AtomicLazyReference` is not specialized, and looks up types for each load.
+    private struct Link: ~Copyable, Sendable {
+        // Unsafe: a stored catalog is retained once, and never released.
+        private let stored = Atomic<Unmanaged<ActorCatalog>?>(nil)
+
+        func load() -> ActorCatalog? { stored.load(ordering: .acquiring)?.takeUnretainedValue() }
+
+        func storeIfNil(_ catalog: ActorCatalog) -> ActorCatalog {
+            let retained = Unmanaged.passRetained(catalog)
+            let result = stored.compareExchange(expected: nil, desired: retained, ordering: .acquiringAndReleasing)
+            guard let earlier = result.original else { return catalog }
+            retained.release()
+            return earlier.takeUnretainedValue()
+        }
+    }
+
     /// In the order of their names.
     let kinds: [Kind]
     /// What is wrong with the declarations.
@@ -52,8 +68,8 @@ final class ActorCatalog: Sendable {
     let hooks = AtomicLazyReference<AnyKeptHooks>()
 
     // All catalogs form a list that only grows, so the threads that decode messages share no lock. Most programs have one.
-    private static let first = AtomicLazyReference<ActorCatalog>()
-    private let next = AtomicLazyReference<ActorCatalog>()
+    private static let first = Link()
+    private let next = Link()
 
     static func of(_ service: any ActorService.Type) -> ActorCatalog {
         var catalog = first.load() ?? first.storeIfNil(ActorCatalog(service))
