@@ -142,6 +142,8 @@ struct WriteLaneTests {
         "Without sessions, a batch waits for its whole timeout, and its writes are never sent twice",
         arguments: [
             .failure(RPCStatus(.unavailable, "the connection is closed")), .success([0xFF]),
+            .failure(RPCStatus(.unknown, "there is no memory for the result")),
+            .success(BatchResponse(results: [.failure(.notLeader())]).encoded()),
             .success(BatchResponse(results: Array(repeating: .success([0xFF]), count: 3)).encoded()),
         ] as [Result<[UInt8], RPCStatus>])
     func lost(answer: Result<[UInt8], RPCStatus>) async throws {
@@ -163,6 +165,13 @@ struct WriteLaneTests {
         #expect(numbers.count == 3 && Set(node.alone.withLock { $0.compactMap(\.session) }) == numbers)
     }
 
+    @Test("The writes of a batch that exceeds the identity's quota are sent alone, once each")
+    func overQuota() async throws {
+        try await batch(of: client()).answer(.failure(RPCStatus(.resourceExhausted, "2 calls are in progress")))
+        #expect(try await ends() == ["1", "2", "3"])
+        #expect(node.alone.withLock { $0.count } == 3)
+    }
+
     @Test("A server without batches gets single calls")
     func olderRelease() async throws {
         let client = try await client()
@@ -180,5 +189,18 @@ struct WriteLaneTests {
         task.cancel()
         let error = await #expect(throws: RaftClientError.self) { try await task.value }
         #expect(error?.code == .cancelled && node.turn().isEmpty)
+    }
+
+    @Test("A write that is cancelled after it has left has an unknown outcome, and is not repeated")
+    func lateCancellation() async throws {
+        let client = try await client()
+        _ = try busyLane(of: client)
+        let task = Task { try await client.put([1], [0]) }
+        try await eventually("it waits") { node.hasWork }
+        let attempt = try #require(node.turn().first)
+        task.cancel()
+        let error = await #expect(throws: RaftClientError.self) { try await task.value }
+        attempt.answer(.failure(.notLeader()))
+        #expect(error?.code == .outcomeUnknown && node.turn().isEmpty && node.alone.withLock { $0.isEmpty })
     }
 }

@@ -1,3 +1,4 @@
+import Foundation
 import Raft
 import RaftClient
 import RaftKeyValue
@@ -15,11 +16,18 @@ struct WriteBatchTests {
         PutRequest(key: Array(key.utf8), value: [1], session: session).encoded()
     }
 
-    private func send(_ requests: [[UInt8]], as method: Method = ClientMethods.put, to lab: EtcdLab) async throws
+    private func send(_ requests: [[UInt8]], as method: RaftTransport.Method = ClientMethods.put, to lab: EtcdLab)
+        async throws
         -> [Answer]
     {
         let batch = WriteBatchRequest(method, requests: requests.map { $0[...] })
         return try BatchResponse(decoding: await lab.call(ClientMethods.writeBatch, batch.encoded(), by: "a")).results
+    }
+
+    private func put(_ keys: [String], on connection: RPCConnection) async throws -> [RPCStatus.Code] {
+        let batch = WriteBatchRequest(ClientMethods.put, requests: keys.map { put($0)[...] })
+        let response = try await connection.call(ClientMethods.writeBatch, batch.encoded(), timeout: .seconds(600))
+        return codes(try BatchResponse(decoding: response).results)
     }
 
     private func codes(_ answers: [Answer]) -> [RPCStatus.Code] {
@@ -74,6 +82,69 @@ struct WriteBatchTests {
         for batch in batches { #expect(throws: RPCStatus.self) { try WriteBatchRequest(decoding: batch.encoded()) } }
     }
 
+    @Test("A batch with any byte changed or cut off gets an answer, and the node goes on")
+    func damaged() async throws {
+        let lab = try await EtcdLab()
+        let session = SessionRequest(session: try await lab.registerSession(of: "a"), sequence: 1, lowestUnanswered: 1)
+        for last in [put("b"), put("b", in: session)] {
+            let valid = WriteBatchRequest(ClientMethods.put, requests: [put("a")[...], last[...]]).encoded()
+            for position in valid.indices {
+                _ = try? await lab.call(ClientMethods.writeBatch, Array(valid[..<position]), by: "a")
+                for byte: UInt8 in [0, 3, 0xFF] {
+                    var changed = valid
+                    changed[position] = byte
+                    _ = try? await lab.call(ClientMethods.writeBatch, changed, by: "a")
+                }
+            }
+        }
+        #expect(codes(try await send([put("a"), put("b")], to: lab)) == [.ok, .ok])
+        await lab.stop()
+    }
+
+    @Test("The audit log has each refused write of a batch, with its caller")
+    func audit() async throws {
+        let lab = try ServiceLab()
+        let path = lab.directory.file("audit.jsonl")
+        var configuration = try lab.configuration()
+        configuration.audit = path
+        try await lab.withService(configuration) { service, _ in
+            let admin = try lab.client("admin", service)
+            try await admin.changeAccess(.setPrefix(user: "c", Array("c/".utf8), .readWrite), timeout: .seconds(600))
+            try await admin.changeAccess(.enforce(true), timeout: .seconds(600))
+            await admin.close()
+            let connection = try await lab.connection(service)
+            #expect(try await put(["x", "c/1", "y"], on: connection) == [.permissionDenied, .ok, .permissionDenied])
+            await connection.close()
+        }
+        let records = try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n").map {
+            try #require(try JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any])
+        }
+        let refusals = records.filter { $0["identity"] as? String == "raft://test/client/c" }
+        let expected = ["x", "y"].map { "permission denied: c may not write the key \"\($0)\"" }
+        #expect(refusals.compactMap { $0["action"] as? String }.sorted() == expected)
+        #expect(refusals.allSatisfy { $0["address"] != nil && $0["serial"] != nil })
+    }
+
+    @Test("Each write counts towards the calls of its identity, until the batch is answered")
+    func quota() async throws {
+        let lab = try ServiceLab()
+        var configuration = try lab.configuration()
+        configuration.limits.maximumCallsInFlightPerCaller = 3
+        try await lab.withService(configuration) { service, client in
+            let connection = try await lab.connection(service)
+            for _ in 1...2 {
+                #expect(try await put(["a", "b", "c"], on: connection) == [.ok, .ok, .ok])
+                #expect(try await put(["a", "", "c"], on: connection) == [.ok, .invalidArgument, .ok])
+                let status = await #expect(throws: RPCStatus.self) {
+                    try await put(["x", "x", "x", "x"], on: connection)
+                }
+                #expect(status?.code == .resourceExhausted)
+            }
+            await connection.close()
+            #expect(try await client.get("x", timeout: .seconds(600)) == nil)
+        }
+    }
+
     @Test("The metrics count each write of a batch under its own method")
     func metrics() async throws {
         let lab = try ServiceLab()
@@ -82,8 +153,7 @@ struct WriteBatchTests {
             func putCount() -> UInt64 { service.base.shared.server.calls { $0 == ClientMethods.put }.answeredCount }
             let before = putCount()
             let connection = try await lab.connection(service)
-            let batch = WriteBatchRequest(ClientMethods.put, requests: ["a", "", "b"].map { put($0)[...] })
-            _ = try await connection.call(ClientMethods.writeBatch, batch.encoded(), timeout: .seconds(600))
+            _ = try await put(["a", "", "b"], on: connection)
             #expect(putCount() == before + 2)
             await connection.close()
         }
