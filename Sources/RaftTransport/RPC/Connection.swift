@@ -68,6 +68,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     @exclusivity(unchecked) private var decoder = FrameDecoder()
     @exclusivity(unchecked) private var assembler: MessageAssembler
     private(set) var isReading = false
+    private var workAfterRead: [@Sendable () -> Void] = []
     private(set) var isEnded = false
     /// Whether the other side refused this side's certificate, with an alert before its first frame.
     private(set) var isRefused = false
@@ -333,8 +334,15 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             refuse("malformed: \(error.reason)")
         }
         isReading = false
+        while !workAfterRead.isEmpty {
+            let work = workAfterRead.removeFirst()
+            work()
+        }
         drain()
     }
+
+    /// Runs `work` at the end of the current read, before the connection writes. Only while ``isReading``.
+    func afterRead(_ work: @escaping @Sendable () -> Void) { workAfterRead.append(work) }
 
     private func take(_ frame: Frame) throws(MalformedFrame) {
         let (type, stream) = (frame.header.type, frame.header.stream)

@@ -75,6 +75,12 @@ final class Outbox: Sendable {
 
     func attach(_ connection: Connection) { state.withLock { $0.connection = connection } }
 
+    /// The connection, if the calling thread is in the middle of its read.
+    var readingConnection: Connection? {
+        guard loop?.inEventLoop == true, let connection = state.withLock({ $0.connection }) else { return nil }
+        return connection.isReading ? connection : nil
+    }
+
     /// Whether new calls can be made.
     var isOpen: Bool { state.withLock { !$0.isClosed && !$0.isRetired } }
     func retire() { state.withLock { $0.isRetired = true } }

@@ -132,7 +132,13 @@ public final class RPCConnection: Sendable {
     }
 
     /// Runs `work` on the connection's event loop, after what that is doing now.
-    package func inNextTurn(_ work: @escaping @Sendable () -> Void) { channel.eventLoop.execute(work) }
+    ///
+    /// If it is reading answers, the calls of `work` share one write with those of their completions. A second write would
+    /// often cost the cluster a second round of replication.
+    package func inNextTurn(_ work: @escaping @Sendable () -> Void) {
+        guard let connection = outbox.readingConnection else { return channel.eventLoop.execute(work) }
+        connection.afterRead(work)
+    }
 
     private func begin(_ call: ClientCall, _ outbox: Outbox) {
         guard !outbox.post(.call(call)) else { return }
