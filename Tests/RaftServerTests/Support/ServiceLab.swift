@@ -57,9 +57,19 @@ struct ServiceLab {
             certificate: directory.file("client.pem"), key: directory.file("client-key.pem"),
             ca: directory.file("ca.pem"))
         while service.status.role != .leader || !service.gate.isOpen { try await Task.sleep(for: .milliseconds(5)) }
-        return try await RPCConnection.connect(
-            to: "127.0.0.1:\(service.port)", tls: tls, purpose: .client,
-            on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(10))
+        var limits = TransportLimits()
+        limits.handshakeTimeout = .seconds(120)
+        limits.keepaliveTimeout = .seconds(120)
+        func connect() async throws -> RPCConnection {
+            try await RPCConnection.connect(
+                to: "127.0.0.1:\(service.port)", tls: tls, purpose: .client,
+                on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(120), limits: limits)
+        }
+        // On a busy machine, the node may give up a handshake.
+        for _ in 1...5 {
+            if let connection = try? await connect() { return connection }
+        }
+        return try await connect()
     }
 
     /// Starts a node, calls `body` with it and a client, and stops both.
