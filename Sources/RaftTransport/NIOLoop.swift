@@ -55,13 +55,13 @@ public final class NIOLoop: Loop, @unchecked Sendable {
     private func yield(after position: Int) {
         local.insert(contentsOf: running[(position + 1)...], at: 0)
         running.removeAll(keepingCapacity: true)
-        eventLoop.scheduleTask(in: .microseconds(100)) { self.drain() }.futureResult.whenFailure { _ in self.drain() }
+        eventLoop.setTimer(in: .microseconds(100), runsAtShutdown: true) { self.drain() }
     }
 
     public func after(_ delay: Duration, _ unit: any Activated) {
         let due = now + delay
         let wait = TimeAmount(min(max(delay, .zero), Self.longestWait))
-        eventLoop.scheduleTask(in: wait) { [self] in wake(unit, due: due) }
+        eventLoop.setTimer(in: wait) { [self] in wake(unit, due: due) }
     }
 
     /// NIO's timers stop while the machine is suspended, but this loop's clock does not. A long wait is therefore split
@@ -69,7 +69,7 @@ public final class NIOLoop: Loop, @unchecked Sendable {
     private func wake(_ unit: any Activated, due: Instant) {
         let left = due - now
         guard left > .zero else { return unit.activate() }
-        eventLoop.scheduleTask(in: TimeAmount(min(left, Self.longestWait))) { [self] in wake(unit, due: due) }
+        eventLoop.setTimer(in: TimeAmount(min(left, Self.longestWait))) { [self] in wake(unit, due: due) }
     }
 
     private static let longestWait = Duration.seconds(1)

@@ -37,4 +37,7 @@ public struct VoterQuorum: Sendable {
         // A configuration has at least one set, and no set is empty: its initialiser checks that.
         return least!
     }
+
+    /// The same for other modules, which would otherwise sort with generic code.
+    package func agreedNumber(_ value: (NodeID) -> Int64) -> Int64 { agreed(value) }
 }

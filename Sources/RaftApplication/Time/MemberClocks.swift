@@ -20,7 +20,8 @@ struct MemberClocks {
     func agreed(by voters: VoterQuorum, own: LeaderTime, now: Instant) -> LeaderTime? {
         let unknown = LeaderTime(nanoseconds: .min)
         func agreed(isFresh: Bool) -> LeaderTime? {
-            let time = voters.agreed { clock(of: $0, isFresh: isFresh, own, now) ?? unknown }
+            let number = voters.agreedNumber { (clock(of: $0, isFresh: isFresh, own, now) ?? unknown).nanoseconds }
+            let time = LeaderTime(nanoseconds: number)
             return time == unknown ? nil : time
         }
         guard let time = agreed(isFresh: true) ?? agreed(isFresh: false) else { return nil }

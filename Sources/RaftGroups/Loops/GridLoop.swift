@@ -4,6 +4,8 @@ package import Raft
 /// underneath has few timers.
 package final class GridLoop: Loop {
     private static let step = Duration.milliseconds(10)
+    /// Other timers are passed to the loop underneath.
+    private static let delaysOnGrid = (step * 2)..<Duration.seconds(1 << 24)
     /// From this many steps on, a timer first waits on a coarser grid.
     private static let distantStepCount: Int64 = 1024
 
@@ -17,12 +19,15 @@ package final class GridLoop: Loop {
     package func post(_ unit: any Activated) { base.post(unit) }
 
     package func after(_ delay: Duration, _ unit: any Activated) {
-        guard delay >= Self.step * 2, delay < .seconds(1 << 24) else { return base.after(delay, unit) }
+        guard Self.delaysOnGrid.contains(delay) else { return base.after(delay, unit) }
         let now = base.now
         place(unit, at: Self.slot(of: now + delay) + 1, now: now)
     }
 
     private static func slot(of time: Instant) -> Int64 { Int64(time.attoseconds / step.attoseconds) }
+
+    /// This avoids the multiplication of a `Duration`, which is slow.
+    private static func time(of slot: Int64) -> Instant { Duration(attoseconds: step.attoseconds * Int128(slot)) }
 
     /// Distant timers would each have a slot of their own, and the loop underneath may check each of its timers every second.
     private func place(_ unit: any Activated, at slot: Int64, now: Instant) {
@@ -40,7 +45,7 @@ package final class GridLoop: Loop {
         }
         guard isFirst else { return }
         base.after(
-            max(Self.step * slot - now, .zero),
+            max(Self.time(of: slot) - now, .zero),
             Block { [self] in for unit in timers.withLock({ $0.removeValue(forKey: slot) }) ?? [] { unit.activate() } })
     }
 
