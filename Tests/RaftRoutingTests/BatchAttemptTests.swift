@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftRouting
 
-/// A node that echoes the calls that come alone. The test answers the first attempts. Time stands still.
+/// A node that echoes the calls that come alone. The test answers the first attempts. Only the test moves the time.
 private final class HandNode: Connector, Channel, DirectChannel, ClientClock {
     struct Attempt {
         let method: Method
@@ -16,8 +16,13 @@ private final class HandNode: Connector, Channel, DirectChannel, ClientClock {
     let attempts = Locked<[Attempt]>([])
     let alone = Locked<[ProposeRequest]>([])
     private let lastSession = Locked<UInt64>(0)
+    let time = Locked(Duration.zero)
+    let timers = Locked<[Block]>([])
 
-    var now: Duration { .zero }
+    var now: Duration { time.withLock { $0 } }
+    func run(within time: Duration, _ work: @escaping @Sendable () -> Void) {
+        timers.withLock { $0.append(Block(work)) }
+    }
     func pause(_ duration: Duration) async throws { try Task.checkCancellation() }
     func waitOut(_ duration: Duration) async throws { try await Task.sleep(for: .seconds(1000)) }
 
@@ -155,6 +160,22 @@ struct BatchAttemptTests {
         try await node.next().answer(.failure(RPCStatus(refusing: "there are no such results")))
         #expect(await ends(of: callers) == ["7", "8", "3"])
         #expect(alone.map(\.session) == [numbers[2]])
+    }
+
+    @Test("The connection's timer sends the calls that wait behind an answered batch, without any task")
+    func gathering() async throws {
+        func add() { router.lanes.commands.add([1], begun: node.now, timeout: .seconds(60), of: router) { _ in } }
+        for _ in 1...8 { add() }
+        for _ in 1...4 { try await node.next().answer(.success(ProposeResponse(output: [9]).encoded())) }
+        let round = try await node.next()
+        add()
+        node.time.withLock { $0 = .milliseconds(8) }
+        round.answer(.success(BatchResponse(results: Array(repeating: .success([7]), count: 4)).encoded()))
+        add()
+        #expect(node.attempts.withLock { $0.isEmpty })
+        for timer in node.timers.withLock({ $0 }) { timer.activate() }
+        let next = try #require(node.attempts.withLock { $0.first })
+        #expect(try ProposeBatchRequest(decoding: next.request).commands.count == 2)
     }
 
     @Test("A node without batches gets single calls from then on")

@@ -27,6 +27,37 @@ struct LaneRulesTests {
         #expect(rules.end(batch.number, .answered, now: .seconds(1)).batch?.calls == [10])
     }
 
+    /// Only batch 5 is on its way, with four calls, from second 0 until second 2.
+    private func inRound() -> Rules {
+        var rules = busy()
+        for call in 5...8 { _ = rules.add(call) }
+        for number in 1...4 { _ = rules.end(number, .answered, now: .zero) }
+        return rules
+    }
+
+    @Test("After a round, the next batch leaves once as many calls have come, or the time for that is over")
+    func gathering() {
+        var rules = inRound()
+        #expect(rules.beginGathering(after: 5, now: .milliseconds(8)) == .milliseconds(1))
+        for call in 9...11 { #expect(rules.add(call) == nil) }
+        var timedOut = rules
+        #expect(timedOut.end(5, .answered, now: .milliseconds(9)).batch?.calls == [9, 10, 11])
+        #expect(rules.add(12)?.batch?.calls == [9, 10, 11, 12])
+        #expect(rules.add(13) == nil)
+        #expect(rules.end(5, .answered, now: .milliseconds(9)).batch == nil)
+    }
+
+    @Test("A lane gathers calls only briefly, never beyond a deadline, and not after a small batch")
+    func gatheringLimits() {
+        let times = [1000, 1992, 2000, 2500].map { (now: Int) -> Duration? in
+            var rules = inRound()
+            return rules.beginGathering(after: 5, now: .milliseconds(now))
+        }
+        #expect(times == [Rules.longestGathering, .milliseconds(1), nil, nil])
+        var rules = busy()
+        #expect(rules.beginGathering(after: 1, now: .seconds(1)) == nil)
+    }
+
     @Test("Far from the node, more calls leave at once")
     func distant() {
         var rules = Rules(attemptTimeout: .seconds(2))
@@ -135,6 +166,10 @@ struct LaneRulesTests {
             while let next = ends.min(by: { $0.time < $1.time }), next.time <= time {
                 ends.removeAll { $0.number == next.number }
                 now = next.time
+                if let time = rules.beginGathering(after: next.number, now: now) {
+                    ends.append((now + time, next.number))
+                    continue
+                }
                 leave(rules.end(next.number, draw(20) == 0 ? .failed : .answered, now: now))
             }
             now = time

@@ -199,18 +199,20 @@ final class BatchAttempt: Sendable {
             }
             router.sessions?.answered(finished.map { [numbers] in numbers[first + $0] })
         }
-        // Many callers make their next call at once. If the lane were idle by then, the first ones would leave one by one,
-        // and the others would miss a round. A few callers are better off with an idle lane.
+        // A few callers are better off with an idle lane. Many should find it busy, so that their next calls share a batch.
         let gathersNextCalls = end == .answered && calls.count >= Lane.Rules.busyCount
         if let end, !gathersNextCalls { leaveLane(end) }
+        let gatheringTime = gathersNextCalls ? beginGathering() : nil
         for (caller, outcome) in zip(callers, outcomes) { caller?.resume(returning: outcome) }
         guard gathersNextCalls else { return }
-        guard callers.contains(where: { $0?.isTask == true }) else { return leaveLane(.answered) }
-        // This task queues behind those of the callers. It does not wait for them, because their executors may be blocked.
-        Task(executorPreference: router.executor) { [self] in
-            await Task.yield()
-            leaveLane(.answered)
-        }
+        guard let gatheringTime else { return leaveLane(.answered) }
+        // The connection keeps this time, because the executors of the callers may be blocked.
+        place.channel.run(within: gatheringTime) { [self] in leaveLane(.answered) }
+    }
+
+    private func beginGathering() -> Duration? {
+        let now = router.clock.now
+        return lane.rules.withLock { $0.beginGathering(after: batch.number, now: now) }
     }
 
     private func leaveLane(_ end: Lane.Rules.End) {

@@ -52,8 +52,6 @@ package final class Lane: Sendable {
         case task(UnsafeContinuation<Outcome, Never>)
         case completion(@Sendable (Outcome) -> Void)
 
-        var isTask: Bool { if case .task = self { true } else { false } }
-
         func resume(returning outcome: Outcome) {
             switch self {
             case .task(let task): task.resume(returning: outcome)

@@ -3,6 +3,9 @@
 /// While few calls are on their way, the next one leaves at once. Otherwise it waits as ``Pace`` says, or until the waiting
 /// calls fill a batch. A call that does not fit leaves alone, and the lane does not wait for it.
 ///
+/// Many callers make their next call as soon as they have an answer. In an idle lane the first of these would leave one by
+/// one, and the others would miss a round. So an answered batch may keep its place for a moment, to gather the next calls.
+///
 /// Invariant: no call waits, here or for its batch, beyond its deadline, or ``deadlineTolerance`` after it if it cannot be
 /// repeated. So only batches need a timer.
 struct LaneRules<Call: Sendable> {
@@ -49,13 +52,23 @@ struct LaneRules<Call: Sendable> {
     private struct Sent {
         let number: Int
         let count: Int
+        let sentAt: Duration
         let deadline: Duration
+    }
+
+    /// An answered batch that keeps its place in the lane.
+    private struct Gathering {
+        let number: Int
+        /// After so many further calls it gives up that place.
+        var awaitedCount: Int
     }
 
     /// Batches save little for fewer calls than this.
     static var busyCount: Int { 4 }
     /// For how long calls go alone after ``End/unsupported``.
     static var pause: Duration { .seconds(30) }
+    /// The longest time for which an answered batch gathers the next calls.
+    static var longestGathering: Duration { .milliseconds(5) }
     /// By how much the deadlines in a batch may differ if its calls cannot be repeated.
     static var deadlineTolerance: Duration { .milliseconds(10) }
     /// With so many calls in batches, further ones bypass the lane, so that the connection's limit of calls makes them wait.
@@ -71,6 +84,7 @@ struct LaneRules<Call: Sendable> {
     private var sharedDeadlines: ClosedRange<Duration>?
     private var sent: [Sent] = []
     private var sentCount = 0
+    private var gathering: Gathering?
     private var bypassCount = 0
     private var lastNumber = 0
     private var pausedUntil = Duration.zero
@@ -90,9 +104,9 @@ struct LaneRules<Call: Sendable> {
     private var fullBytes: Int { pace == .rounds ? 32 << 10 : 12_000 }
 
     /// Waiting for a round costs up to a round trip, so more calls leave at once if that is long.
-    private var sendsAtOnce: Bool {
-        pace == .rounds && (sentCount < Self.busyCount || sentCount < 64 && roundTrip >= .milliseconds(10))
-    }
+    private var atOnceCount: Int { roundTrip >= .milliseconds(10) ? 64 : Self.busyCount }
+
+    private var sendsAtOnce: Bool { pace == .rounds && sentCount < atOnceCount }
 
     private func takes(byteCount: Int, now: Duration) -> Bool { byteCount <= maximumCallBytes && now >= pausedUntil }
 
@@ -123,6 +137,8 @@ struct LaneRules<Call: Sendable> {
             departure.needsTurn = true
             return departure
         }
+        gathering?.awaitedCount -= 1
+        if let gathering, gathering.awaitedCount == 0 { removeBatch(gathering.number) }
         let isFull = waitingCount >= ClientMethods.maximumBatchCount || waitingBytes >= fullBytes
         return sendsAtOnce || isFull ? depart(now) : nil
     }
@@ -131,8 +147,30 @@ struct LaneRules<Call: Sendable> {
         pace == .turns || sendsAtOnce || sent.allSatisfy { $0.deadline <= deadline }
     }
 
-    mutating func end(_ number: Int, _ end: End, now: Duration) -> Departure {
+    /// Lets an answered batch keep its place until as many calls have arrived as it has answered.
+    ///
+    /// - Returns: the time after which ``end(_:_:now:)`` must be called in any case; nil to call it now. It is at most an
+    ///   eighth of the batch's round, which limits the loss if the calls do not come, and ends before the batch's deadline.
+    mutating func beginGathering(after number: Int, now: Duration) -> Duration? {
+        guard pace == .rounds, gathering == nil, let batch = sent.first(where: { $0.number == number }) else {
+            return nil
+        }
+        let freesLane = !sendsAtOnce && sentCount - batch.count < atOnceCount
+        guard freesLane, batch.count >= Self.busyCount else { return nil }
+        let span = min(now - batch.sentAt, batch.deadline - now)
+        let time = min(Duration(attoseconds: span.attoseconds >> 3), Self.longestGathering)
+        guard time > .zero else { return nil }
+        gathering = Gathering(number: number, awaitedCount: batch.count)
+        return time
+    }
+
+    private mutating func removeBatch(_ number: Int) {
+        if gathering?.number == number { gathering = nil }
         if let at = sent.firstIndex(where: { $0.number == number }) { sentCount -= sent.remove(at: at).count }
+    }
+
+    mutating func end(_ number: Int, _ end: End, now: Duration) -> Departure {
+        removeBatch(number)
         if end == .unsupported { pausedUntil = now + Self.pause }
         guard end == .answered else {
             defer { clear() }
@@ -170,7 +208,7 @@ struct LaneRules<Call: Sendable> {
         }
         guard !calls.isEmpty else { return Departure(alone: alone) }
         lastNumber += 1
-        sent.append(Sent(number: lastNumber, count: calls.count, deadline: deadline))
+        sent.append(Sent(number: lastNumber, count: calls.count, sentAt: now, deadline: deadline))
         sentCount += calls.count
         return Departure(
             batch: Batch(number: lastNumber, calls: calls, deadline: deadline, lastDeadline: latest), alone: alone)

@@ -13,6 +13,7 @@ extension ChannelWrapper {
     package var roundTrip: Duration? { base.roundTrip }
     package var node: NodeID? { base.node }
     package func translated(_ status: RPCStatus) -> RPCStatus { base.translated(status) }
+    package func run(within time: Duration, _ work: @escaping @Sendable () -> Void) { base.run(within: time, work) }
 
     package func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
         base.openStream(method, listener)

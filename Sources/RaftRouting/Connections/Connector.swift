@@ -34,9 +34,13 @@ package protocol Channel: AnyObject, Sendable {
     var direct: (any DirectChannel)? { get }
     /// Returns a status of ``direct``, or of a call in a batch, with the endpoint by which this client knows the leader.
     func translated(_ status: RPCStatus) -> RPCStatus
+    /// Runs `work` on the thread of the connection after this time, also if the connection ends. Without such a thread it
+    /// runs `work` at once.
+    func run(within time: Duration, _ work: @escaping @Sendable () -> Void)
 }
 
 extension Channel {
+    package func run(within time: Duration, _ work: @escaping @Sendable () -> Void) { work() }
     package var direct: (any DirectChannel)? { nil }
     package func translated(_ status: RPCStatus) -> RPCStatus { status }
     package var failure: RPCStatus? { nil }

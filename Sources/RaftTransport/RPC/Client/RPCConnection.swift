@@ -140,6 +140,11 @@ public final class RPCConnection: Sendable {
         connection.afterRead(work)
     }
 
+    /// Runs `work` on the connection's event loop after this time, or when that loop shuts down.
+    package func run(within time: Duration, _ work: @escaping @Sendable () -> Void) {
+        channel.eventLoop.setTimer(in: time.timeAmount, runsAtShutdown: true, work)
+    }
+
     private func begin(_ call: ClientCall, _ outbox: Outbox) {
         guard !outbox.post(.call(call)) else { return }
         channel.eventLoop.execute { call.complete(.failure(outbox.failure)) }
