@@ -94,7 +94,7 @@ actor LogWriter: Activated {
     /// Lets the write in progress succeed without waking this loop, if nothing here waits for it. Call ``awaitAgain()``
     /// before the node's next step.
     func stopAwaiting() {
-        guard queue == nil, newest == nil, shortage == nil, let job, job.replies.isEmpty else { return }
+        guard newest == nil, shortage == nil, let job, job.replies.isEmpty else { return }
         job.stopAwaiting()
     }
 
@@ -200,7 +200,7 @@ actor LogWriter: Activated {
 }
 
 /// A group of writes. Runs on the disk loop and then returns to the log writer's loop.
-final class LogWriteJob: Activated, @unchecked Sendable {
+final class LogWriteJob: Activated, SkippableCompletion, @unchecked Sendable {
     // @unchecked: `replies` belongs to the node's loop. `result` and `shortage` are written on the disk loop before it
     // calls `done`, which posts to the node's loop, or changes `attention`. They are read there afterwards.
     private enum Attention: UInt8, AtomicRepresentable { case awaited, unawaited, succeededUnawaited }
@@ -230,7 +230,7 @@ final class LogWriteJob: Activated, @unchecked Sendable {
     func join(_ queue: any QueueingLogStore, _ share: HostShare?) {
         self.share = share
         // The operations are released now, while they are in the processor's cache.
-        queue.write(exchange(&operations, with: [])) { [self] outcome in
+        queue.write(exchange(&operations, with: []), skippable: self) { [self] outcome in
             self.share?.prefetch(isForStep: false)
             if case .success(let found) = outcome { shortage = found }
             result = outcome.map { _ in }
@@ -243,6 +243,11 @@ final class LogWriteJob: Activated, @unchecked Sendable {
     /// Returns false if the job has succeeded meanwhile, and so does not report.
     func awaitAgain() -> Bool { change(from: .unawaited, to: .awaited) != .succeededUnawaited }
 
+    func succeedIfUnawaited() -> Bool {
+        result = .success(())
+        return change(from: .unawaited, to: .succeededUnawaited) == .unawaited
+    }
+
     /// Returns the value that it has found.
     @discardableResult
     private func change(from old: Attention, to new: Attention) -> Attention {
@@ -254,7 +259,7 @@ final class LogWriteJob: Activated, @unchecked Sendable {
             try store.write(operations)
             shortage = store.shortage
             result = .success(())
-            if shortage == nil, change(from: .unawaited, to: .succeededUnawaited) == .unawaited { return }
+            if shortage == nil, succeedIfUnawaited() { return }
         } catch let error as RaftError {
             result = .failure(error)
         } catch {

@@ -36,7 +36,7 @@ struct RoleReport {
     var lastLeaderContact: Instant?
     /// The last entry that the Applier was told to apply; nil unless it may do so later.
     var unawaitedOrder: LogIndex?
-    /// Whether the writes in progress may end without waking a single node; see ``Unawaited``.
+    /// Whether the writes in progress may end without waking the node's loop; see ``Unawaited``.
     var areWritesUnawaited = false
 }
 

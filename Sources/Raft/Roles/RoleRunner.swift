@@ -125,6 +125,7 @@ final class RoleRunner<Rules: RoleRules> {
         if let share = state.settings.environment.share {
             share.settle(&state, as: role, uncommitted: rules.uncommittedBytes)
             share.unawaited = rules.unawaited(state)
+            areWritesUnawaited = role == .leader && !state.writes.isEmpty && share.unawaited.writes
         } else if role == .leader, !state.writes.isEmpty {
             areWritesUnawaited = rules.unawaited(state).writes
         }

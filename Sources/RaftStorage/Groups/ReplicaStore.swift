@@ -38,8 +38,11 @@ package final class ReplicaStore: QueueingLogStore {
         return records
     }
 
-    package func write(_ operations: [LogOperation], completion: @escaping @Sendable (Outcome) -> Void) {
-        log.add(records(operations), waitsForRoom: false, completion: completion)
+    package func write(
+        _ operations: [LogOperation], skippable: (any SkippableCompletion)? = nil,
+        completion: @escaping @Sendable (Outcome) -> Void
+    ) {
+        log.add(records(operations), waitsForRoom: false, skippable: skippable, completion: completion)
     }
 
     package func write(_ operations: [LogOperation]) throws { _ = try log.write(records(operations)).get() }

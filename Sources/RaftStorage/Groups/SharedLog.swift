@@ -28,6 +28,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
         var records: ArraySlice<SharedRecord>
         /// Whether the caller hears nothing of a full disk, and waits until there is room.
         let waitsForRoom: Bool
+        let skippable: (any SkippableCompletion)?
         let completion: Completion
     }
     private struct Queue {
@@ -161,8 +162,12 @@ package final class SharedLog: Activated, @unchecked Sendable {
     // MARK: Writing
 
     /// - Parameter completion: called on the owner's loop.
-    func add(_ records: [SharedRecord], waitsForRoom: Bool, completion: @escaping Completion) {
-        let write = Write(records: records[...], waitsForRoom: waitsForRoom, completion: completion)
+    func add(
+        _ records: [SharedRecord], waitsForRoom: Bool, skippable: (any SkippableCompletion)? = nil,
+        completion: @escaping Completion
+    ) {
+        let write = Write(
+            records: records[...], waitsForRoom: waitsForRoom, skippable: skippable, completion: completion)
         let wasDue = queue.withLock { queue in
             queue.writes.append(write)
             queue.isBusy = true
@@ -228,6 +233,9 @@ package final class SharedLog: Activated, @unchecked Sendable {
             turnCount -= 1
         }
         let outcome = write(records)
+        // A quiet leader's own write would wake the loop in vain, just before a follower's answer does.
+        let isLone = ended.count == 1 && waitingForRoom.isEmpty
+        if isLone, case .success(nil) = outcome, ended[0].skippable?.succeedIfUnawaited() == true { return }
         var completions: [Completion] = []
         if case .failure(let error) = outcome, error.code == .outOfSpace {
             for write in ended {

@@ -177,6 +177,41 @@ private final class WatchedRemovals: FileSystem, @unchecked Sendable {
 
 @Suite("The log that the groups of a host share", .heavy)
 struct SharedLogTests {
+    private final class Writer: SkippableCompletion {
+        let isAwaited: Bool
+
+        init(isAwaited: Bool) { self.isAwaited = isAwaited }
+        func succeedIfUnawaited() -> Bool { !isAwaited }
+    }
+
+    @Test("Only a write that succeeds, and that nobody awaits, ends without its completion")
+    func skippedCompletion() throws {
+        let disk = SimulatedFileSystem()
+        let open = try OpenSharedLog(disk)
+        open.fill(1, count: 1, size: 10)
+        let store = ReplicaStore(open.log, Incarnation(rawValue: 1))
+        let completed = Locked<[LogIndex]>([])
+        func write(_ index: LogIndex, size: Int = 10, isAwaited: Bool) {
+            let batch = entries(index, term: 1, sizes: [size])
+            store.write([.append(batch)], skippable: Writer(isAwaited: isAwaited)) { _ in
+                completed.withLock { $0.append(index) }
+            }
+        }
+        write(2, isAwaited: false)
+        open.settle()
+        write(3, isAwaited: true)
+        open.settle()
+        // These two share a sync.
+        write(4, isAwaited: false)
+        write(5, isAwaited: true)
+        open.settle()
+        #expect(try open.read().replicas["g1"]?.ids.count == 5)
+        disk.limitCapacity(disk.byteCount)
+        write(6, size: 100_000, isAwaited: false)
+        open.settle()
+        #expect(completed.withLock { $0 } == [3, 4, 5, 6])
+    }
+
     @Test("Records in the wrong order make a read fail, and never return other entries")
     func wrongOrder() throws {
         let (open, replica) = (try OpenSharedLog(SimulatedFileSystem()), Incarnation(rawValue: 7))
