@@ -5,7 +5,7 @@ struct ReplaceHost: AsyncParsableCommand {
             The old host need not run. Without a new host it is retired: it gets no replicas again, and the others forget it \
             once it has stopped. With the same host twice, it gets back the replicas that it has lost or that have \
             stopped. Progress goes to standard error. --timeout applies to each move. After an interruption or an error, the \
-            same command continues after a failure.
+            same command continues.
 
             \(Failure.exitCodeHelp)
             """)
