@@ -46,6 +46,8 @@ struct Upkeep {
     /// With at most this many commands between two calls, the state counts as idle.
     static let idleCount: UInt64 = 100
     static let pauseCount = 600
+    /// This much of the ``LocationJournal`` expires in a few milliseconds.
+    static let journalStepBytes = 32 << 10
 }
 
 // Work that is no command. Call these methods within `RaftNode.read`.
@@ -93,6 +95,8 @@ extension KeyValueMachine {
         upkeep.restCount = applied &- upkeep.applied <= Upkeep.idleCount ? upkeep.restCount + 1 : 0
         upkeep.applied = applied
         noteSurvival(isChecked: upkeep.check.withLock { $0.pause > 0 })
+        // This frees memory, and ranges are read faster without recent locations.
+        if upkeep.isIdle { try opened().shortenJournal(byBytes: Upkeep.journalStepBytes) }
         try shrinkIndex()
         try beginCheck()
     }

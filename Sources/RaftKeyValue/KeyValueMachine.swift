@@ -466,14 +466,20 @@ public final class KeyValueMachine: StateMachine {
     public func close() throws {
         guard let environment else { return }
         guard alarm.damage == nil else { return abandon() }
-        do { try environment.sync() } catch {
+        // Ends the views first, because a reader may still find damage.
+        environment.endViews()
+        do {
+            // Earlier releases can use the state only without a journal.
+            while try environment.shortenJournal(byBytes: 1 << 20) {}
+            try environment.sync()
+        } catch is DamagedState {
+            return abandon()
+        } catch {
             // The kernel reports a write error only once: the next sync would succeed although data is lost.
             marker.remove()
             throw error
         }
-        // Ends the views first, because a reader may still find damage.
-        environment.endViews()
         self.environment = nil
-        if alarm.damage == nil { try marker.writeClean() }
+        if alarm.damage == nil { try marker.writeClean(hasJournal: environment.hasJournal) }
     }
 }

@@ -2,9 +2,9 @@ internal import CLMDB
 
 /// The databases of the index. All but those with the keys of leases are a ``Table``.
 struct Databases {
-    /// The ``Location`` of each key's record; a key has at most 511 bytes.
+    /// The ``Location`` of each key's record; a key has at most 511 bytes. The ``RecentLocations`` take precedence.
     let values: MDB_dbi
-    /// The ``StateHead``.
+    /// The ``StateHead``, and after it the ``LocationJournal``.
     let meta: MDB_dbi
     let sessions: MDB_dbi
     /// The rows with all changes since the last compaction, in order.

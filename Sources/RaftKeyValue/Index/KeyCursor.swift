@@ -86,7 +86,7 @@ final class KeyCursor {
             if let link = level.link, level.row.map({ link.key.compare($0.key) < 0 }) ?? true {
                 try follow(link, from: [])
             } else if depth == 0 {
-                current = level.row.map { ($0.key, Location($0.value)) }
+                current = try level.row.map { ($0.key, try transaction.location(of: $0)) }
                 return
             } else if let row = level.row {
                 current = (try key(endingWith: row.key, of: level), Location(row.value))

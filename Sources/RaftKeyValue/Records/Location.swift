@@ -1,5 +1,5 @@
 /// Where a record or a row is in the ``RecordFiles``, as the index stores it.
-struct Location: CustomStringConvertible {
+struct Location: Equatable, CustomStringConvertible {
     static let size = 16
 
     var file: UInt32

@@ -158,6 +158,11 @@ final class RecordFiles {
         file.note(isReplaced: true, at: Int(location.offset))
     }
 
+    /// False only if a record is not the current state of its key. This is faster than looking the key up.
+    func mayBeCurrent(_ location: Location) -> Bool {
+        all[location.file]?.isKnownToBeReplaced(at: Int(location.offset)) == false
+    }
+
     /// The memory that replacing a record touches. It may only be prefetched, not read.
     func memory(of location: Location) -> (record: Bytes, hint: Bytes) {
         let (offset, none) = (Int(location.offset), Bytes(start: nil, count: 0))

@@ -14,6 +14,9 @@ internal import RaftPlatform
 ///     raft-key-value LAYOUT clean MOUNT
 ///     raft-key-value LAYOUT open MOUNT STARTS
 ///     raft-key-value LAYOUT damaged MOUNT APPLIED
+///
+/// The word `journal` follows if the index may have a ``LocationJournal``. Releases before 0.6.0 would overlook that, and
+/// serve replaced values. They do not accept a marker with a further word, and so rebuild the state.
 struct CleanShutdownMarker {
     private enum State: Equatable {
         /// The state is in use, or was when the process ended. `starts` counts the starts in a row without a clean
@@ -84,7 +87,8 @@ struct CleanShutdownMarker {
 
     private func read() -> (State, mount: Substring)? {
         guard let bytes = try? Self.read(path, maximumBytes: 4096) else { return nil }
-        let words = String(decoding: bytes, as: UTF8.self).split(whereSeparator: { $0 == " " || $0 == "\n" })
+        var words = String(decoding: bytes, as: UTF8.self).split(whereSeparator: { $0 == " " || $0 == "\n" })
+        if words.last == "journal" { words.removeLast() }
         guard words.count >= 4, words[0] == "raft-key-value", words[1] == Self.layout else { return nil }
         switch (words[2], words.count) {
         case ("clean", 4): return (.clean, words[3])
@@ -107,7 +111,7 @@ struct CleanShutdownMarker {
     func writeOpen() throws(RaftError) {
         var before = 0
         if case .open(let starts)? = read()?.0 { before = starts }
-        try write("open \(mountID ?? "unknown") \(before + 1)")
+        try write("open \(mountID ?? "unknown") \(before + 1) journal")
     }
 
     /// Runs a start that writes nothing to the state unless it succeeds. One that fails for lack of room leaves the marker as
@@ -125,14 +129,16 @@ struct CleanShutdownMarker {
     func forgetCrashes(isRunning: Bool = true) {
         let count = isRunning ? 1 : 0
         guard case (.open(let starts), let mount)? = read(), starts > count else { return }
-        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) \(count)"))
+        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) \(count) journal"))
         guard file >= 0 else { return }
         _ = pwrite(file, bytes, bytes.count, 0)
         close(file)
     }
 
     /// Records that the state is synced. The record is durable when this returns.
-    func writeClean() throws(RaftError) { try write("clean \(mountID ?? "unknown")") }
+    func writeClean(hasJournal: Bool) throws(RaftError) {
+        try write("clean \(mountID ?? "unknown")" + (hasJournal ? " journal" : ""))
+    }
 
     /// Makes the next start rebuild the state, and tells it why.
     func writeDamaged(applied: UInt64) {

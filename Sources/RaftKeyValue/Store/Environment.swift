@@ -18,6 +18,7 @@ final class Environment {
         var idleSlackBytes: Int { initialMapBytes / 4 }
         var reserveBytes: Int { max(fileBytes, min((workBytes ?? 0) / 2, 32 << 20)) }
         var fileBytes: Int { min(max(initialMapBytes / 2, 4096), 64 << 20) }
+        var journalBytes: Int { min(initialMapBytes, maximumMapBytes / 16, LocationJournal.usualBytes) }
     }
 
     let index: IndexFile
@@ -27,6 +28,8 @@ final class Environment {
     private let changes: ChangeBuffer
     var sizes: Sizes { didSet { reserve.hold(sizes.reserveBytes) } }
     private let reserve: SpaceReserve
+    /// Nil after a failed write, whose changes are still in the recent locations. Use ``loadedJournal()``.
+    private var journal: LocationJournal?
     private var cleaner = Cleaner()
     /// Whether the last write has taken effect, even if it has thrown an error.
     private(set) var hasCommitted = false
@@ -48,6 +51,7 @@ final class Environment {
         self.changes = changes
         self.sizes = sizes
         let transaction = Transaction(handle: try index.reader(), source: source)
+        journal = try LocationJournal(replaying: transaction, maximumBytes: sizes.journalBytes)
         try head.load(transaction)
         self.reserve = reserve
         reserve.hold(sizes.reserveBytes)
@@ -106,6 +110,7 @@ final class Environment {
             do {
                 return try attempt(cleaning, body)
             } catch {
+                journal = nil
                 files.abort()
                 cleaner.reset()
                 if !hasCommitted { head.ledger = ledger }
@@ -139,11 +144,12 @@ final class Environment {
         _ cleaning: (maximumBytes: Int, slackBytes: Int)?, _ body: (StateWriter) throws -> Result
     ) throws -> Result {
         hasCommitted = false
+        let journal = try loadedJournal()
         source.writing = files
         defer { source.writing = nil }
         let result = try index.write { handle in
             changes.removeAll()
-            let writer = try StateWriter(Transaction(handle: handle, source: source), head, files, changes)
+            let writer = try StateWriter(Transaction(handle: handle, source: source), head, files, changes, journal)
             let compacted = head.compacted
             let result = try body(writer)
             guard head.sum.byteCount <= sizes.maximumMapBytes else { throw tooLarge(sizes.maximumMapBytes) }
@@ -155,6 +161,7 @@ final class Environment {
             let (maximumBytes, slackBytes) = cleaning ?? (4 * addedBytes + 1, sizes.slackBytes)
             try cleaner.step(writer, maximumBytes: maximumBytes, slackBytes: slackBytes)
             try writer.appendMoved()
+            try writer.finishJournal()
             try files.store(writer.transaction)
             try head.store(writer.transaction)
             return result
@@ -185,13 +192,47 @@ final class Environment {
         return true
     }
 
+    // MARK: The journal
+
+    /// Whether some rows of the index may be out of date.
+    var hasJournal: Bool { journal?.byteCount != 0 }
+
+    /// Every read and write begins with this, so none uses the locations of a failed write, even if the replay fails too.
+    @discardableResult
+    private func loadedJournal() throws -> LocationJournal {
+        if let journal { return journal }
+        let transaction = Transaction(handle: try index.reader(), source: source)
+        let replayed = try LocationJournal(replaying: transaction, maximumBytes: sizes.journalBytes)
+        journal = replayed
+        return replayed
+    }
+
+    /// Lets a part of the journal expire early.
+    ///
+    /// - Returns: false if it is empty, or if there is no room for the change.
+    @discardableResult
+    func shortenJournal(byBytes byteCount: Int) throws -> Bool {
+        guard hasJournal else { return false }
+        do {
+            try write(cleaning: (0, .max)) { try $0.expireJournal(bytes: byteCount) }
+            return true
+        } catch is RaftError where !hasCommitted {
+            // The state is as valid as before.
+            return false
+        }
+    }
+
     // MARK: Reading
 
     /// The state as of the last write. Valid until the next write begins.
-    func reader() throws -> Transaction { Transaction(handle: try index.reader(), source: source) }
+    func reader() throws -> Transaction {
+        try loadedJournal()
+        return Transaction(handle: try index.reader(), source: source)
+    }
 
     private func beginView() throws -> Transaction {
-        Transaction(handle: try index.beginReading(), source: source.copy())
+        try loadedJournal()
+        return Transaction(handle: try index.beginReading(), source: source.copy())
     }
 
     /// Creates a view that reads the same as a reader that is still valid.

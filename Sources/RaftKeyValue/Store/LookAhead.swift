@@ -36,29 +36,53 @@ struct LookAhead {
     }
 
     private func loadGroup(_ writer: StateWriter) throws {
-        let table = writer.transaction.table(writer.transaction.databases.values)
+        try withUnsafeTemporaryAllocation(of: Location.self, capacity: Self.groupCount) { locations in
+            var count = 0
+            try forEachLocation(writer.transaction) { location in
+                locations[count] = location
+                count += 1
+            }
+            Self.loadRecords(locations.prefix(count), writer.files)
+        }
+    }
+
+    /// Finds the keys of the next group, among the recent locations or else in their leaves.
+    private func forEachLocation(_ transaction: Transaction, _ body: (Location) -> Void) throws {
+        let table = transaction.table(transaction.databases.values)
+        let recent = transaction.source.recent
         try keys.withUnsafeBytes { keys in
+            if !recent.isEmpty {
+                forEachKey(in: keys) { recent.prefetchBucket(of: $0) }
+                forEachKey(in: keys) { recent.prefetchEntries(near: $0) }
+            }
             try withUnsafeTemporaryAllocation(of: raft_bytes.self, capacity: Self.groupCount) { group in
-                var (count, start) = (0, next > 0 ? ends[next - 1] : 0)
-                for end in ends[next...].prefix(Self.groupCount) where end > start {
-                    group[count] = raft_bytes(start: keys.baseAddress! + start, size: end - start)
-                    (count, start) = (count + 1, end)
+                var count = 0
+                forEachKey(in: keys) { key in
+                    if let location = recent.likelyLocation(of: key) { return body(location) }
+                    group[count] = raft_bytes(start: key.baseAddress, size: key.count)
+                    count += 1
                 }
                 try table.pages.require { raft_pages_look_ahead($0, table.database, group.baseAddress, UInt32(count)) }
-                Self.loadRecords(group.prefix(count), writer.files)
+                for value in group.prefix(count) where value.size >= Location.size {
+                    body(Location(Bytes(start: value.start, count: value.size)))
+                }
             }
         }
     }
 
+    private func forEachKey(in keys: Bytes, _ body: (Bytes) -> Void) {
+        var start = next > 0 ? ends[next - 1] : 0
+        for end in ends[next...].prefix(Self.groupCount) where end > start {
+            body(Bytes(rebasing: keys[start..<end]))
+            start = end
+        }
+    }
+
     /// Finds all addresses first: the processor overlaps only loads that follow each other closely.
-    private static func loadRecords(_ values: Slice<UnsafeMutableBufferPointer<raft_bytes>>, _ files: RecordFiles) {
+    private static func loadRecords(_ locations: Slice<UnsafeMutableBufferPointer<Location>>, _ files: RecordFiles) {
         withUnsafeTemporaryAllocation(of: (record: Bytes, hint: Bytes).self, capacity: groupCount) { places in
-            var count = 0
-            for value in values where value.size >= Location.size {
-                places[count] = files.memory(of: Location(Bytes(start: value.start, count: value.size)))
-                count += 1
-            }
-            for (record, hint) in places.prefix(count) {
+            for (number, location) in locations.enumerated() { places[number] = files.memory(of: location) }
+            for (record, hint) in places.prefix(locations.count) {
                 record.prefetch()
                 hint.prefetch()
             }

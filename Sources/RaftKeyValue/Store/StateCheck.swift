@@ -35,8 +35,11 @@ struct StateCheck: Sendable {
                 count += 1
                 if database == databases.history || database == databases.previous {
                     byteCount += try transaction.source.row(at: Location(value)).count
-                } else if database == databases.values || database == databases.longValues {
-                    let name = database == databases.values ? Array(key) : try transaction.longKeys.key(at: Array(key))
+                } else if database == databases.values {
+                    let location = try transaction.location(of: (key, value))
+                    byteCount += try Self.check(Array(key), at: location, transaction.source)
+                } else if database == databases.longValues {
+                    let name = try transaction.longKeys.key(at: Array(key))
                     byteCount += try Self.check(name, at: Location(value), transaction.source)
                 } else if database == databases.leases {
                     let id = UInt64(bigEndian: key.loadUnaligned(as: UInt64.self))

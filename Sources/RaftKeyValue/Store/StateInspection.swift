@@ -50,6 +50,7 @@ package enum StateInspection: Equatable, Sendable {
         defer { withExtendedLifetime(index) {} }
         let transaction = Transaction(
             handle: try index.reader(), source: Transaction.Source(index.databases, index.pages))
+        _ = try LocationJournal(replaying: transaction)
         let head = StateHead()
         try head.load(transaction)
         for name in RecordFiles.names(in: marker.directory) {

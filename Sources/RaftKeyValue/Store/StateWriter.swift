@@ -11,12 +11,35 @@ final class StateWriter {
     let changes: ChangeBuffer
     /// A cursor on the values, which ends with the transaction.
     private let cursor: Table.Cursor
+    private let journal: LocationJournal
+    /// The size that the journal should have, and its size before this transaction.
+    private let journalTargetBytes: Int
+    private let journalStartBytes: Int
 
-    init(_ transaction: Transaction, _ head: StateHead, _ files: RecordFiles, _ changes: ChangeBuffer) throws {
+    /// The result of looking for a key in order to change it.
+    private struct Found {
+        let key: Bytes
+        /// The key of its row.
+        let place: Bytes
+        /// It has looked for the row, unless the slot has a location.
+        let cursor: Table.Cursor
+        /// Nil if the key is absent.
+        let location: Location?
+        /// Set if a new location goes into the journal.
+        let slot: RecentLocations.Slot?
+    }
+
+    init(
+        _ transaction: Transaction, _ head: StateHead, _ files: RecordFiles, _ changes: ChangeBuffer,
+        _ journal: LocationJournal
+    ) throws {
         self.transaction = transaction
         self.head = head
         self.files = files
         self.changes = changes
+        self.journal = journal
+        journalTargetBytes = try journal.targetBytes(transaction)
+        journalStartBytes = journal.byteCount
         cursor = try transaction.table(transaction.databases.values).openCursor()
     }
 
@@ -31,13 +54,12 @@ final class StateWriter {
     func put(
         _ key: Bytes, _ value: Bytes, at position: ChangePosition, _ makeHead: (_ before: KeyHead?) -> KeyHead
     ) throws -> (before: KeyHead?, now: KeyHead) {
-        try withPlace(of: key) { name, place, cursor in
-            let old = try cursor.find(place).map(Location.init)
-            let before = try old.map { try keepPrevious(key, $0, position) }
+        try find(key) { found in
+            let before = try found.location.map { try keepPrevious(key, $0, position) }
             let now = makeHead(before)
             let range = changes.append(position, key, set: StoredValue(head: now, value: value))
             let checksum = StoredValue(head: now, value: value).checksum
-            try set(name, at: place, cursor, from: old, to: files.adopt(range, in: .changes, checksum: checksum))
+            try set(found, to: files.adopt(range, in: .changes, checksum: checksum))
             return (before, now)
         }
     }
@@ -51,16 +73,12 @@ final class StateWriter {
         }
         let checksum = entry.value.withUnsafeBytes { StoredValue(head: head, value: $0).checksum }
         let location = try files.adopt(range, in: .moved, checksum: checksum)
-        try withPlace(of: entry.key) { name, place, cursor in
-            try set(name, at: place, cursor, from: cursor.find(place).map(Location.init), to: location)
-        }
+        try find(entry.key) { try set($0, to: location) }
     }
 
     /// Makes a record the current state of its key again, after this transaction has replaced it. Nothing is copied.
     func revert(_ key: [UInt8], to location: Location) throws {
-        try withPlace(of: key) { name, place, cursor in
-            try set(name, at: place, cursor, from: cursor.find(place).map(Location.init), to: location)
-        }
+        try find(key) { try set($0, to: location) }
         try files.retain(location)
     }
 
@@ -71,53 +89,67 @@ final class StateWriter {
     ///
     /// - Parameter position: that of the change in the history; nil for no change.
     func delete(_ key: [UInt8], at position: ChangePosition?) throws {
-        try withPlace(of: key) { name, place, cursor in
-            guard let old = try cursor.find(place).map(Location.init) else {
-                throw transaction.source.alarm.raise("a key to delete is absent")
+        try find(key) { found in
+            guard let old = found.location else { throw transaction.source.alarm.raise("a key to delete is absent") }
+            if let slot = found.slot, slot.location != nil {
+                // This also brings the cursor to the row.
+                try journal.writeBack(KeyLocation(key: found.key, location: old), at: slot, into: cursor, transaction)
             }
             if let position {
-                _ = try keepPrevious(name, old, position)
+                _ = try keepPrevious(found.key, old, position)
                 changes.append(position, key, nil)
             }
-            head.sum -= StateSum(key: name, at: old)
-            head.ledger?.note(name, from: old, to: nil)
+            head.sum -= StateSum(key: found.key, at: old)
+            head.ledger?.note(found.key, from: old, to: nil)
             try files.release(old)
-            try cursor.delete()
-            if LongKeys.isLong(key) { try transaction.longKeys.release(Array(place)) }
+            try found.cursor.delete()
+            if LongKeys.isLong(key) { try transaction.longKeys.release(Array(found.place)) }
         }
     }
 
     /// Copies a record to a new file if it is the current state of its key.
     func move(_ key: Bytes, ifAt location: Location) throws {
-        func move(_ place: Bytes, _ cursor: Table.Cursor) throws {
-            guard let old = try cursor.find(place).map(Location.init), old.file == location.file,
-                old.offset == location.offset
-            else { return }
+        func move(_ found: Found) throws {
+            guard let old = found.location, old.file == location.file, old.offset == location.offset else { return }
             _ = try transaction.source.value(at: old)
             let bytes = try transaction.source.bytes(at: old)
             let range = changes.moved.append(ChangePosition(revision: 0)) { $0 += bytes }
-            try set(key, at: place, cursor, from: old, to: files.adopt(range, in: .moved, checksum: old.checksum))
+            try set(found, to: files.adopt(range, in: .moved, checksum: old.checksum))
         }
-        guard key.count > LongKeys.prefixBytes else { return try move(key, cursor) }
-        try transaction.longKeys.place(of: Array(key))?.withUnsafeBytes { place in
-            try transaction.table(transaction.databases.longValues).withCursor { try move(place, $0) }
-        }
+        guard key.count > LongKeys.prefixBytes else { return try move(find(shortKey: key)) }
+        if let place = try transaction.longKeys.place(of: Array(key)) { try find(longKey: key, at: place, move) }
     }
 
-    /// Calls `body` with a key, its place in its database, and a cursor on that database.
+    /// Looks for a key that `body` will write.
     @inline(__always)
-    private func withPlace<Result>(
-        of key: Bytes, _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Result
-    ) throws -> Result {
-        guard key.count > LongKeys.prefixBytes else { return try body(key, key, cursor) }
-        return try transaction.longKeys.makePlace(for: Array(key)).withUnsafeBytes { place in
-            try transaction.table(transaction.databases.longValues).withCursor { try body(key, place, $0) }
-        }
+    private func find<Result>(_ key: Bytes, _ body: (Found) throws -> Result) throws -> Result {
+        guard key.count > LongKeys.prefixBytes else { return try body(find(shortKey: key)) }
+        return try find(longKey: key, at: transaction.longKeys.makePlace(for: Array(key)), body)
     }
 
-    private func withPlace(of key: [UInt8], _ body: (_ name: Bytes, _ place: Bytes, Table.Cursor) throws -> Void) throws
+    private func find(_ key: [UInt8], _ body: (Found) throws -> Void) throws {
+        try key.withUnsafeBytes { try find($0, body) }
+    }
+
+    private func find(shortKey key: Bytes) throws -> Found {
+        let takesKeys = journalTargetBytes > 0
+        let slot = takesKeys || !transaction.source.recent.isEmpty ? try transaction.source.recent.slot(of: key) : nil
+        if let recent = slot?.location {
+            return Found(key: key, place: key, cursor: cursor, location: recent, slot: slot)
+        }
+        let location = try cursor.find(key).map(Location.init)
+        let isTaken = takesKeys && location != nil && slot?.hasRoom == true
+        return Found(key: key, place: key, cursor: cursor, location: location, slot: isTaken ? slot : nil)
+    }
+
+    private func find<Result>(longKey key: Bytes, at place: [UInt8], _ body: (Found) throws -> Result) throws -> Result
     {
-        try key.withUnsafeBytes { try withPlace(of: $0, body) }
+        try place.withUnsafeBytes { place in
+            try transaction.table(transaction.databases.longValues).withCursor { cursor in
+                let location = try cursor.find(place).map(Location.init)
+                return try body(Found(key: key, place: place, cursor: cursor, location: location, slot: nil))
+            }
+        }
     }
 
     private func keepPrevious(_ key: Bytes, _ location: Location, _ position: ChangePosition) throws -> KeyHead {
@@ -136,17 +168,33 @@ final class StateWriter {
         }
     }
 
-    /// - Parameter old: the location that the cursor has just found; nil for a new key.
-    private func set(_ name: Bytes, at place: Bytes, _ cursor: Table.Cursor, from old: Location?, to new: Location)
-        throws
-    {
+    private func set(_ found: Found, to new: Location) throws {
+        let old = found.location
         if let old {
-            head.sum -= StateSum(key: name, at: old)
+            head.sum -= StateSum(key: found.key, at: old)
             try files.release(old)
         }
-        head.sum += StateSum(key: name, at: new)
-        head.ledger?.note(name, from: old, to: new)
-        try new.withBytes { try cursor.put(place, $0, isCurrent: old != nil) }
+        head.sum += StateSum(key: found.key, at: new)
+        head.ledger?.note(found.key, from: old, to: new)
+        if let slot = found.slot {
+            try journal.set(found.key, at: slot, to: new, transaction)
+        } else {
+            try new.withBytes { try found.cursor.put(found.place, $0, isCurrent: old != nil) }
+        }
+    }
+
+    func expireJournal(bytes: Int) throws {
+        try journal.expire(bytes: bytes, into: cursor, files, transaction)
+        try journal.flush(transaction)
+    }
+
+    /// Writes the rest of the journal, and brings it nearer to its target. Call it after the last change of a key.
+    func finishJournal() throws {
+        try journal.flush(transaction)
+        // The target may fall suddenly, and commands must not wait for the whole journal. Each added entry may later
+        // cause a removal, so less than twice the addition would not be enough.
+        let stepBytes = 3 * max(0, journal.byteCount - journalStartBytes) + 1024
+        try expireJournal(bytes: min(journal.byteCount - journalTargetBytes, stepBytes))
     }
 
     func appendMoved() throws {

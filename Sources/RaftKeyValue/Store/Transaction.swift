@@ -15,6 +15,7 @@ struct Transaction {
         var outlines: Outlines
         // Exclusivity is unchecked: a source belongs to one thread at a time.
         @exclusivity(unchecked) var mappings: FileTable<FileMapping>
+        var recent: RecentLocations
         /// Set during a write, whose newest records may not be in their files yet.
         unowned(unsafe) var writing: RecordFiles?
 
@@ -22,6 +23,7 @@ struct Transaction {
             self.databases = databases
             self.pages = pages
             mappings = other?.mappings ?? FileTable()
+            recent = other?.recent ?? RecentLocations(shardCount: 1, pages.alarm)
             outlines = other?.outlines ?? (HistoryOutline(.puts), HistoryOutline(.replacements))
             alarm = pages.alarm
         }
@@ -69,6 +71,11 @@ struct Transaction {
     var databases: Databases { source.databases }
 
     func table(_ database: MDB_dbi) -> Table { Table(transaction: handle, database: database, pages: source.pages) }
+
+    /// The current location of the key in a row of ``Databases/values``.
+    func location(of row: Table.Row) throws -> Location {
+        try source.recent.location(of: row.key) ?? Location(row.value)
+    }
 
     var changes: PositionRows { PositionRows(transaction: self, database: databases.history) }
     var previous: PositionRows { PositionRows(transaction: self, database: databases.previous) }

@@ -60,6 +60,7 @@ struct ValueReader {
 
     /// Nil if the key is absent.
     func location(of key: [UInt8]) throws -> Location? {
+        if let recent = try key.withUnsafeBytes({ try transaction.source.recent.location(of: $0) }) { return recent }
         let found =
             LongKeys.isLong(key)
             ? try transaction.longKeys.place(of: key).flatMap(transaction.table(transaction.databases.longValues).get)

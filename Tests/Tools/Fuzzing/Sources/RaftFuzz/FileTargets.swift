@@ -94,7 +94,7 @@ enum FileTargets {
 
     /// The marker of the key-value state.
     private static let index = Reader(
-        ["clean m", "open m 1", "damaged m 9"].map {
+        ["clean m", "open m 1", "open m 1 journal", "damaged m 9"].map {
             Array("raft-key-value \(CleanShutdownMarker.layout) \($0)\n".utf8)
         }
     ) { input in
