@@ -43,7 +43,10 @@ struct IndexDamageTests {
             versions.append((try read("state", IndexFile.name), try read("state", PageSeals.name)))
             try machine.run(from: machine.current + 1, commands)
         }
-        try machine.close()
+        // As after a stop on a full disk. Emptying the journal would add commits, and hide it from the damage.
+        machine.abandon()
+        let marker = CleanShutdownMarker(directory: directory.file("state"), mountID: KeyValueMachine.boot)
+        try marker.writeClean(hasJournal: true)
     }
 
     private func open(_ name: String) throws -> KeyValueMachine {

@@ -47,7 +47,7 @@ struct LocationJournalTests {
             let commands = (0..<UInt64.random(in: 1...20, using: &random)).map { offset -> KeyValueCommand in
                 guard round % 20 >= 12 else { return source.next(first + offset) }
                 let number = UInt8.random(in: 0..<40, using: &random)
-                return .put(key: [97, number] + repeatElement(7, count: 14 * Int(number)), value: [UInt8(round)])
+                return .put(key: [97, number] + repeatElement(7, count: 13 * Int(number)), value: [UInt8(round)])
             }
             for (offset, output) in try machine.run(from: first, commands).enumerated() {
                 let expected = model.apply(commands[offset], at: first + UInt64(offset))
