@@ -205,7 +205,8 @@ struct ClusterClientTests {
         }
         for id in 1...3 {
             let before = try await ann.read(Bank.Balance(account: "ann")) ?? 0
-            try await ann.until(Bank.Balance(account: "ann")) { $0 ?? 0 > before + 40 }
+            // Without a limit, this would wait for ever if all writers had failed.
+            try await ann.until(Bank.Balance(account: "ann"), within: .seconds(300)) { $0 ?? 0 > before + 40 }
             nodes[id - 1].cancel()
             _ = await nodes[id - 1].result
             nodes[id - 1] = start(id)
