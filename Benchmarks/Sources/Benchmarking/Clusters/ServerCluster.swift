@@ -176,7 +176,8 @@ public final class ServerCluster: Sendable {
         let errors = try FileHandle(forWritingTo: URL(fileURLWithPath: log))
         process.standardOutput = errors
         process.standardError = errors
-        try process.run()
+        // One at a time: a child could otherwise inherit the socket by which Foundation notices the end of another.
+        try nodes.withLock { _ in try process.run() }
         try? errors.close()
         let node = Node(
             id: id, port: port, address: address, data: data, log: log, arguments: arguments, process: process,
