@@ -127,7 +127,7 @@ enum ProgramTargets {
     }
 
     private static let output = Reader(
-        [.init(content: .output(CodedOutput(unchecked: 7), caller: "c")), .init(content: .upkeep)],
+        [HostedOutput(CodedOutput(unchecked: 7), caller: "c"), .upkeep],
         decode: { try HostedOutput<CodedOutput<Int>>(decoding: $0[...]) }, encode: { written($0.encode) })
 
     /// A restored state must also take entries.
