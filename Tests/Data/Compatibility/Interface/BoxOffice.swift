@@ -40,10 +40,10 @@ enum BoxOffice: ActorProgram {
     static func book(_ json: String, for id: String, with client: ActorClient<Self>) async throws -> String {
         do {
             return try await client.actor(kind: Show.kind, id).withReadableJSON.send(Book.name, json: json)
-        } catch  where error.reason == .held || error.reason == .noMemory {
-            return "try again later"
-        } catch  where error.reason == .revoked {
-            return "ask for a new certificate"
+        } catch {
+            if error.reason == .held || error.reason == .noMemory { return "try again later" }
+            if error.reason == .revoked { return "ask for a new certificate" }
+            throw error
         }
     }
 
