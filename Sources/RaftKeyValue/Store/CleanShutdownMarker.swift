@@ -129,7 +129,8 @@ struct CleanShutdownMarker {
     func forgetCrashes(isRunning: Bool = true) {
         let count = isRunning ? 1 : 0
         guard case (.open(let starts), let mount)? = read(), starts > count else { return }
-        let (file, bytes) = (open(path, O_WRONLY | O_CLOEXEC), Self.bytes("open \(mount) \(count) journal"))
+        let bytes = Self.bytes("open \(mount) \(count) journal")
+        let file = open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
         _ = pwrite(file, bytes, bytes.count, 0)
         close(file)
