@@ -68,7 +68,11 @@ struct BankTests {
             "group list -o json", prints: /"accounts-0","leader":\d,"voters":\[1,2,3\],[^}]*"applied":\d{13}/)
 
         try await bank.until("group list", prints: /accounts-1 .*another group of this name/)
-        #expect(try await bank.run("group move accounts-1 --from 2 --to 2").code != 0)
+        // While one of the two groups is slow to answer, a move begins in the other. This one can add no replica to either.
+        try await eventually("a move is refused", limit: .seconds(180)) {
+            let ending = try await bank.run("group move accounts-1 --from 1 --to 1")
+            return ending.code == 1 && ending.errors.contains("there are two groups accounts-1")
+        }
         #expect(try await bank.run("group delete accounts-0 --on 3").errors.contains("is needed"))
         try await bank.raft("group delete accounts-1 --on 3")
         try await bank.until("group list", prints: /set aside on host 3 in \S+ group accounts-1 through/)
