@@ -232,20 +232,22 @@ struct ParkedMessagesTests {
         #expect(leader.machine.application[Clerk.self, "a"]?.heard == [1, 2, 3] && leader.states == [])
     }
 
+    /// Applies the upkeep that a leader would propose.
+    private func lead(_ replica: inout LoneReplica<ActorGroup<Office>>, _ rules: inout DutyRules) throws {
+        let holds = try #require(replica.machine.context.timerHolds(adding: nil))
+        let step = rules.step(
+            replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerHolds: holds)
+        let done = try #require(step.upkeep)
+        var bytes: [UInt8] = []
+        AgendaRepair.guardedUpkeep(done: done, holds: holds, resumes: step.resumesTimers).encode(into: &bytes)
+        _ = try replica.apply(content: .repair(replica.time, AgendaRepair(decoding: bytes[...])))
+        rules.proposed(done, isApplied: true, now: .zero)
+    }
+
     @Test("The timers of an actor with a full list wait until there is room, and those of others fire")
     func timersOfFullActor() throws {
         var replica = LoneReplica(ActorGroup<Office>())
         var rules = DutyRules(maximumReportCount: 10)
-        func lead() throws {
-            let holds = try #require(replica.machine.context.timerHolds(adding: nil))
-            let step = rules.step(
-                replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerHolds: holds)
-            let done = try #require(step.upkeep)
-            var bytes: [UInt8] = []
-            AgendaRepair.guardedUpkeep(done: done, holds: holds, resumes: step.resumesTimers).encode(into: &bytes)
-            _ = try replica.apply(content: .repair(replica.time, AgendaRepair(decoding: bytes[...])))
-            rules.proposed(done, isApplied: true, now: .zero)
-        }
         for id in ["full", "other"] { try replica.apply(.init(Fly.setAlarm(to: "b"), to: id)) }
         let actor = ActorAddress(kind: Pigeon.kind, id: "full")
         let large = AddressedMessage(
@@ -253,11 +255,11 @@ struct ParkedMessagesTests {
             body: ArraySlice(repeating: 0, count: ParkingUsage.actorLimit.bytes))
         replica.machine.context.messageStore.parked.add(ParkedMessage(large, id: MessagePosition(), .undelivered))
         replica.time = replica.time + .seconds(1)
-        try lead()
+        try lead(&replica, &rules)
         #expect(replica.machine.context.messageStore.waitingCount == 1)
 
         _ = try replica.apply(content: .messages(replica.time, .order(ParkingOrder(action: .drop, selection: .all))))
-        try lead()
+        try lead(&replica, &rules)
         #expect(replica.machine.context.messageStore.waitingCount == 2)
     }
 
