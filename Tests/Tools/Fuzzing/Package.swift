@@ -11,6 +11,8 @@ let packageName = String(folder.lowercased().map { $0.isLetter || $0.isNumber ? 
 
 let settings: [SwiftSetting] = [
     .unsafeFlags(["-package-name", packageName]),
+    // CorpusTests compiles the same files. `canImport` cannot tell the two apart where they share a build folder.
+    .define("RAFT_FUZZER"),
     .swiftLanguageMode(.v6),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("InternalImportsByDefault"),

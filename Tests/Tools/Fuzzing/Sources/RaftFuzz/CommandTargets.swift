@@ -5,7 +5,7 @@ internal import RaftKeyValueModel
 @testable internal import RaftEtcd
 @testable internal import RaftTransport
 
-#if canImport(RaftCommandParts)
+#if RAFT_FUZZER
     @testable internal import RaftCommandParts
 #else
     @testable internal import RaftAdminTool

@@ -9,7 +9,7 @@ internal import RaftStorage
 @testable internal import RaftTransport
 
 // As a separate package, the fuzzer cannot depend on the program. It gets the parsers of the program as a module.
-#if canImport(RaftCommandParts)
+#if RAFT_FUZZER
     @testable internal import RaftCommandParts
 #else
     @testable internal import RaftCommand
