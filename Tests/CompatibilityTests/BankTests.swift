@@ -117,6 +117,9 @@ struct BankTests {
         try await bank.until("group list", prints: /in trouble: 0/)
 
         try await bank.kill([1])
+        // Only the members of a group need a snapshot.
+        #expect(try await !bank.raft("snapshot trigger --group accounts-7 --timeout 1m").contains(bank.address(1)))
+        #expect(try await bank.run("snapshot trigger --group accounts-0 --timeout 1m").code == 1)
         #expect(try await bank.run("group forget-host 1").code == 1)
         try await bank.raft("group replace-host 1 4 --timeout 1m")
         try await bank.untilServing(4)

@@ -39,12 +39,13 @@ struct SnapshotTrigger: AsyncParsableCommand {
     func run() async throws {
         let answers = try await options.withAdmin { client, context in
             let timeout = options.timeout.duration
-            let answers = await client.askEach(endpoint.isEmpty ? context.endpoints : endpoint) {
-                try await client.triggerSnapshot(onceServing: $0, timeout: timeout)
+            let isForMembers = endpoint.isEmpty && options.group != nil
+            let replies = await client.askEach(endpoint.isEmpty ? context.endpoints : endpoint) { node in
+                let built = try await client.triggerSnapshot(onceServing: node, timeout: timeout)
+                return Reply(snapshot: built, status: isForMembers ? try? await client.status(of: node) : nil)
             }
-            // Not every host has a replica of a group.
-            let replicas = answers.filter { $0.result.failure.map(Status.isWithoutReplica) != true }
-            return endpoint.isEmpty && !replicas.isEmpty ? replicas : answers
+            let relevant = isForMembers ? Self.withoutBystanders(replies) : replies
+            return relevant.map { Answer($0.endpoint, $0.result.map(\.snapshot)) }
         }
         let text = options.output == .table ? Self.table(answers) : Self.json(answers).text + "\n"
         try Console.out(text, orExitWith: .unwritten)
@@ -52,6 +53,25 @@ struct SnapshotTrigger: AsyncParsableCommand {
     }
 
     typealias Answer = (endpoint: String, result: Result<SnapshotSummary, RaftClientError>)
+
+    struct Reply {
+        var snapshot: SnapshotSummary
+        var status: MemberStatus?
+    }
+
+    /// Leaves out the hosts that are not members of the group. They may be down, or be removing a replica that has moved.
+    static func withoutBystanders(
+        _ replies: [(endpoint: String, result: Result<Reply, RaftClientError>)]
+    ) -> [(endpoint: String, result: Result<Reply, RaftClientError>)] {
+        let statuses = replies.compactMap { try? $0.result.get().status }
+        let members = Set(Status.newest(of: statuses)?.members.map(\.id) ?? [])
+        if !members.isEmpty, members.isSubset(of: statuses.map(\.id)) {
+            return replies.filter { (try? $0.result.get().status?.id).map(members.contains) ?? false }
+        }
+        // A failure names no host, so any of them may come from the member that is missing.
+        let replicas = replies.filter { $0.result.failure.map(Status.isWithoutReplica) != true }
+        return replicas.isEmpty ? replies : replicas
+    }
 
     private static func table(_ answers: [Answer]) -> String {
         var table = Table(["ENDPOINT", "THROUGH", "BYTES", "ID"])

@@ -75,11 +75,16 @@ package struct Status: AsyncParsableCommand {
 
     /// For one group of many, leaves out the hosts that are not its members.
     private static func withoutBystanders(_ answers: [Answer]) -> [Answer] {
-        let current = answers.compactMap { try? $0.result.get() }.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
+        let current = newest(of: answers.compactMap { try? $0.result.get() })
         guard let current, current.cluster.contains("/"), !current.members.isEmpty else { return answers }
         return answers.filter { endpoint, result in
             current.members.contains { $0.address == endpoint || $0.id == (try? result.get().id) }
         }
+    }
+
+    /// The status that knows the members best.
+    static func newest(of statuses: [MemberStatus]) -> MemberStatus? {
+        statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
     }
 
     /// - Parameter error: of a call that every member answers itself, so that only a host without one sends the caller on.
