@@ -8,8 +8,7 @@ import Testing
 /// output of its `raft kv export`. The data was written by the release that introduced the cluster version in the name.
 @Suite("Data of earlier releases", .processes, .timeLimit(.minutes(20)))
 struct ReleasedDataTests {
-    static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Data/Compatibility/Data")
+    static let folder = Repository.file("Tests/Data/Compatibility/Data")
 
     /// - Returns: The exported keys.
     private func unpack(_ version: Int, for cluster: ServedCluster) async throws -> String {

@@ -10,8 +10,7 @@ func require(_ condition: Bool, _ text: @autoclosure () -> String) {
 /// Runs the recorded fuzzing inputs and each target's initial inputs without a sanitizer.
 @Suite("The recorded fuzzing inputs", .heavy)
 struct CorpusTests {
-    private static let folder = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "../Tools/Fuzzing/Corpus")
+    private static let folder = Repository.file("Tests/Tools/Fuzzing/Corpus")
 
     /// The recorded inputs, one per line in Base64.
     private static func kept(_ target: String) throws -> [[UInt8]] {

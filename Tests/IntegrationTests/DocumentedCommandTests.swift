@@ -27,14 +27,6 @@ struct DocumentedCommandTests {
         let command: Command
     }
 
-    private static let root: URL = {
-        var folder = URL(filePath: #filePath)
-        while !FileManager.default.fileExists(atPath: folder.appending(path: "Package.swift").path()) {
-            folder.deleteLastPathComponent()
-        }
-        return folder
-    }()
-
     /// The commands in shell blocks and in inline code.
     static func commands(in text: String, place: String) -> [Shown] {
         var found: [Shown] = []
@@ -93,11 +85,8 @@ struct DocumentedCommandTests {
     private static let programs = ["raft", "raft-simulate"]
 
     static func documents() throws -> [(path: String, text: String)] {
-        let folder = "docs"
-        let names = FileManager.default.enumerator(atPath: root.appending(path: folder).path())?.allObjects ?? []
-        let articles = names.compactMap { $0 as? String }.filter { $0.hasSuffix(".md") }.sorted()
-        return try (["README.md"] + articles.map { "\(folder)/\($0)" }).map { path in
-            (path, try String(contentsOf: root.appending(path: path), encoding: .utf8))
+        try (["README.md"] + Repository.paths(under: "docs", endings: [".md"])).map { path in
+            (path, try String(contentsOf: Repository.file(path), encoding: .utf8))
         }
     }
 

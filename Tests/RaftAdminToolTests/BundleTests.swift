@@ -79,7 +79,7 @@ struct BundleTests {
         let variables = EnvironmentFile(try text("etc/raft/raft.env"))
         #expect(try ServePlan(.host, SettingValues { variables[$0] }).process.hosts == [3: "c:1"])
         func lines(_ unit: String) -> Set<Substring> { Set(unit.split(separator: "\n").filter { !$0.hasPrefix("#") }) }
-        let packaged = URL(filePath: #filePath).appending(path: "../../../.ci/packaging/raft.service").standardized.path
+        let packaged = Repository.file(".ci/packaging/raft.service").path
         let (own, usual) = (try lines(text("etc/systemd/system/raft.service")), try lines(PlainFile.text(packaged)))
         #expect(own.contains("ExecStart=/opt/Shop serve"))
         let differing = Set(own.symmetricDifference(usual).map { $0.prefix { $0 != "=" } })

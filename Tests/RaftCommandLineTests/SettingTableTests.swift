@@ -4,6 +4,7 @@ import Raft
 import RaftHosting
 import RaftStorage
 import RaftTransport
+import TestSupport
 import Testing
 
 @testable import RaftCommandLine
@@ -346,7 +347,7 @@ struct SettingTableTests {
     /// `.ci/checks/commands --write` sets the variable.
     @Test("The reference lists the table")
     func reference() throws {
-        let page = URL(filePath: #filePath).appending(path: "../../../docs/reference/settings.md").standardized
+        let page = Repository.file("docs/reference/settings.md")
         let old = try String(contentsOf: page, encoding: .utf8)
         var text = String(old.prefix(upTo: try #require(old.firstRange(of: "\n## ")).lowerBound))
         for section in SettingTable.sections {

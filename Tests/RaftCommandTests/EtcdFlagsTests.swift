@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RaftCommand
@@ -44,8 +45,7 @@ struct EtcdFlagsTests {
             Set(text.split { !$0.isLetter && $0 != "-" }.filter { $0.hasPrefix("--") })
         }
         let ours = options(in: ServeCommand<ServedNode>.helpMessage(columns: 1000))
-        let page = URL(filePath: #filePath).appending(path: "../../../docs/server/etcd-flags-and-metrics.md")
-            .standardized
+        let page = Repository.file("docs/server/etcd-flags-and-metrics.md")
         let lines = Set(try String(contentsOf: page, encoding: .utf8).split(separator: "\n"))
         for (names, advice) in EtcdFlags.server {
             #expect(options(in: advice).subtracting(ours) == [])

@@ -1,6 +1,7 @@
 import Foundation
 import Raft
 import RaftGroups
+import TestSupport
 import Testing
 
 @testable import RaftEmbedding
@@ -92,8 +93,7 @@ struct HostCodecTests {
         "Questions, beats and answers have the bytes of release 0.5.0 in the first wire version, and are read from them"
     )
     func releasedBytes() throws {
-        let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../Data/Compatibility/Protos/host-messages.txt")
+        let file = Repository.file("Tests/Data/Compatibility/Protos/host-messages.txt")
         let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
         let samples = try Self.samples(version: .standbys).filter { message in
             switch message {

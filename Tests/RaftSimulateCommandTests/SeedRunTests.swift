@@ -34,8 +34,7 @@ struct SeedRunTests {
     }
 
     static let kept: [SeedRun] = {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appending(path: "RaftSimulationTests/seeds.txt")
+        let file = Repository.file("Tests/RaftSimulationTests/seeds.txt")
         return (try? SeedRun.list(in: file.path)) ?? []
     }()
 

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// One text file in Tests/Data/Scenarios.
@@ -9,10 +10,8 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
     var path: String { "Tests/Data/Scenarios/\(name).txt" }
     var testDescription: String { name }
 
-    static let tests: URL = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-
     static let all: [ScenarioFile] = {
-        let folder = tests.appending(path: "Data/Scenarios")
+        let folder = Repository.file("Tests/Data/Scenarios")
         let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path())) ?? []
         return names.filter { $0.hasSuffix(".txt") }.sorted().compactMap { name in
             (try? String(contentsOf: folder.appending(path: name), encoding: .utf8)).map {

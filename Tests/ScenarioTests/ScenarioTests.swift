@@ -89,7 +89,7 @@ struct ScenarioTests {
         "Every rule that can be broken on purpose has a scenario that detects it, as `.ci/campaigns/mutants` verifies")
     func mutants() throws {
         let text = try String(
-            contentsOf: ScenarioFile.tests.appending(path: "ScenarioTests/mutants.txt"), encoding: .utf8)
+            contentsOf: Repository.file("Tests/ScenarioTests/mutants.txt"), encoding: .utf8)
         let lines = text.split(separator: "\n").map { $0.split(separator: "\t").map(String.init) }
         for line in lines {
             try #require(line.count == 2, "\(line)")

@@ -14,7 +14,7 @@ struct GettingStartedTests {
     ]
 
     private static func text(_ path: String) throws -> String {
-        try String(contentsOf: SourceFile.root.appending(path: path), encoding: .utf8)
+        try String(contentsOf: Repository.file(path), encoding: .utf8)
     }
 
     @Test(

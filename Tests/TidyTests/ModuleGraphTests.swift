@@ -11,7 +11,7 @@ struct ModuleGraphTests {
     private let modules = Dictionary(grouping: TidyTests.sources) { String($0.path.split(separator: "/")[1]) }
 
     init() throws {
-        manifest = try String(contentsOf: SourceFile.root.appending(path: "Package.swift"), encoding: .utf8)
+        manifest = try String(contentsOf: Repository.file("Package.swift"), encoding: .utf8)
         for target in manifest.matches(of: /\(\s*(?:name: )?"(\w+)",\s*(?:dependencies: )?\[([^\]]*)\]/) {
             graph[String(target.1)] = target.2.matches(of: /"(\w+)"/).map { String($0.1) }
         }

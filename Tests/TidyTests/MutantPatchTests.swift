@@ -13,7 +13,7 @@ struct MutantPatchTests {
         let output = Pipe()
         git.executableURL = URL(filePath: "/usr/bin/env")
         git.arguments = ["git", "apply", "--check"] + Self.patches.map(\.path)
-        git.currentDirectoryURL = SourceFile.root
+        git.currentDirectoryURL = Repository.root
         git.standardError = output
         try git.run()
         let errors = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)

@@ -5,7 +5,7 @@ import Testing
 @Suite("The README", .heavy)
 struct ReadmeTests {
     private static func text(_ path: String) throws -> String {
-        try String(contentsOf: SourceFile.root.appending(path: path), encoding: .utf8)
+        try String(contentsOf: Repository.file(path), encoding: .utf8)
     }
 
     @Test("The counter example is the one that is compiled")
@@ -22,7 +22,7 @@ struct ReadmeTests {
     @Test("Every folder of Sources is listed in the page about the architecture")
     func map() throws {
         let map = try Self.text("docs/internals/architecture.md")
-        let sources = SourceFile.root.appending(path: "Sources").path()
+        let sources = Repository.file("Sources").path()
         for folder in try FileManager.default.contentsOfDirectory(atPath: sources) where !folder.hasPrefix(".") {
             #expect(map.contains("`\(folder)`") || map.contains("Sources/\(folder)"), "Sources/\(folder)")
         }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// A source file of the package as text.
@@ -15,26 +16,16 @@ struct SourceFile {
     }
     var name: String { String(path.split(separator: "/").last ?? "") }
 
-    static let root: URL = {
-        var folder = URL(filePath: #filePath)
-        while !FileManager.default.fileExists(atPath: folder.appending(path: "Package.swift").path()) {
-            folder.deleteLastPathComponent()
-        }
-        return folder
-    }()
-
-    /// All files under `folder` with one of these endings, in order.
+    /// All files under `folder` with one of these endings, in order. The test fails if there is none.
     static func all(under folder: String, endings: [String] = [".swift"]) -> [SourceFile] {
-        let paths = FileManager.default.enumerator(atPath: root.appending(path: folder).path())?.allObjects ?? []
-        let chosen = paths.compactMap { $0 as? String }.filter { path in
-            // Build products of a nested package do not belong to the repository.
-            !path.contains("/.build/") && endings.contains(where: path.hasSuffix)
-        }
-        return chosen.sorted().compactMap { path in
-            guard let text = try? String(contentsOf: root.appending(path: "\(folder)/\(path)"), encoding: .utf8) else {
-                return nil
+        do {
+            return try Repository.paths(under: folder, endings: endings).map { path in
+                let text = try String(contentsOf: Repository.file(path), encoding: .utf8)
+                return SourceFile(path: path, lines: text.components(separatedBy: "\n"))
             }
-            return SourceFile(path: "\(folder)/\(path)", lines: text.components(separatedBy: "\n"))
+        } catch {
+            Issue.record(error)
+            return []
         }
     }
 }

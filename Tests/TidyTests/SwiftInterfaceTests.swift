@@ -14,7 +14,7 @@ struct SwiftInterfaceTests {
 
     @Test("The manual lists each underscored name with the file that uses it")
     func underscoredNames() throws {
-        let rows = try String(contentsOf: SourceFile.root.appending(path: page), encoding: .utf8).split(separator: "\n")
+        let rows = try String(contentsOf: Repository.file(page), encoding: .utf8).split(separator: "\n")
         // Attributes that act only at compile time, and a function of POSIX.
         let allowed: Set<Substring> = ["_exported", "_disfavoredOverload", "_documentation", "_exit"]
         let pattern = /[ @.(<\[!&](_[A-Za-z][a-z]\w*)/

@@ -24,6 +24,7 @@ struct TidyTests {
     func found() {
         #expect(Self.core.count > 50)
         #expect(Self.core.contains { $0.path == "Sources/Raft/Roles/Leader/LeaderRules.swift" })
+        #expect(throws: Unexpected.self) { try Repository.paths(under: "Sources/Moved", endings: [".swift"]) }
     }
 
     @Test("Rules files import only DequeModule, never wait, and use no clock or random numbers of their own")
@@ -127,10 +128,8 @@ struct TidyTests {
 
     @Test("The modules that speak to other members read and write no protobuf fields by hand")
     func protobufByHand() {
-        for file in Self.sources
-        where ["Sources/RaftTransport/", "Sources/RaftHosting/", "Sources/RaftEmbedding/"].contains(
-            where: file.path.hasPrefix)
-        {
+        let folders = ["Sources/RaftTransport", "Sources/RaftHosting", "Sources/RaftEmbedding"]
+        for file in folders.flatMap({ SourceFile.all(under: $0) }) {
             for (number, text) in file.code where text.contains("WireWriter") || text.contains("PlainReader") {
                 breach(file.path, number, "a message bypasses protobuf-c", cure: "Use `ProtobufCodec`.")
             }

@@ -6,14 +6,6 @@ import Testing
 
 @Suite("The list of mutants", .heavy)
 struct DeclaredMutantTests {
-    private static let root: URL = {
-        var folder = URL(filePath: #filePath)
-        while !FileManager.default.fileExists(atPath: folder.appending(path: "Package.swift").path()) {
-            folder.deleteLastPathComponent()
-        }
-        return folder
-    }()
-
     @Test("Numbers and names are unique, and a mutant that does not exist yet has no files")
     func unique() {
         let all = DeclaredMutant.all
@@ -28,7 +20,7 @@ struct DeclaredMutantTests {
 
     @Test("Each mutant breaks the files that its declaration names, and no others")
     func files() throws {
-        let folder = Self.root.appending(path: "Tests/Data/Mutants")
+        let folder = Repository.file("Tests/Data/Mutants")
         var broken: [String: Set<String>] = [:]
         for name in try FileManager.default.contentsOfDirectory(atPath: folder.path()) {
             let lines = try String(contentsOf: folder.appending(path: name), encoding: .utf8).split(separator: "\n")
@@ -57,7 +49,7 @@ struct DeclaredMutantTests {
     @Test("Every mutant that no seed can detect has a scenario that does")
     func scenarios() throws {
         let lines = try String(
-            contentsOf: Self.root.appending(path: "Tests/ScenarioTests/mutants.txt"), encoding: .utf8
+            contentsOf: Repository.file("Tests/ScenarioTests/mutants.txt"), encoding: .utf8
         ).split(separator: "\n")
         for mutant in DeclaredMutant.all {
             guard let scenario = mutant.scenario else { continue }
@@ -69,7 +61,7 @@ struct DeclaredMutantTests {
     @Test("Every existing mutant has a recorded seed that detects it")
     func kept() throws {
         let text = try String(
-            contentsOf: Self.root.appending(path: "Tests/RaftSimulationTests/mutants.txt"), encoding: .utf8)
+            contentsOf: Repository.file("Tests/RaftSimulationTests/mutants.txt"), encoding: .utf8)
         var names: Set<String> = []
         for line in text.split(separator: "\n") {
             let kept = try #require(KeptSeed(line), "\(line)")

@@ -13,8 +13,8 @@ import Testing
 /// Checks the files of Deploy/Kubernetes without a cluster: their fields, and what the program does with them.
 @Suite("The manifests for Kubernetes")
 struct KubernetesTests {
-    private static let tests = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    private static let folder = tests.appending(path: "../../Deploy/Kubernetes")
+    private static let schema = Repository.file("Tests/RaftCommandTests/kubernetes-schema.json")
+    private static let folder = Repository.file("Deploy/Kubernetes")
 
     private static func objects(_ name: String) throws -> [YAML] {
         try YAML.documents(String(contentsOf: folder.appending(path: name), encoding: .utf8))
@@ -72,7 +72,7 @@ struct KubernetesTests {
         "Kubernetes and cert-manager know every field",
         arguments: ["raft.yaml", "first-start.yaml", "certificates.yaml", "shell.yaml"])
     func fields(file: String) throws {
-        let schema = try ObjectSchema(Self.tests.appending(path: "kubernetes-schema.json"))
+        let schema = try ObjectSchema(Self.schema)
         let objects = try Self.objects(file)
         #expect(!objects.isEmpty)
         for object in objects {
@@ -83,7 +83,7 @@ struct KubernetesTests {
 
     @Test("The check of fields finds a wrong name and a wrong type")
     func selfTest() throws {
-        let schema = try ObjectSchema(Self.tests.appending(path: "kubernetes-schema.json"))
+        let schema = try ObjectSchema(Self.schema)
         let service = """
             apiVersion: v1
             kind: Service

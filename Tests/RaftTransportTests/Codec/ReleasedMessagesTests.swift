@@ -1,5 +1,6 @@
 import Foundation
 import Raft
+import TestSupport
 import Testing
 
 @testable import RaftTransport
@@ -7,11 +8,8 @@ import Testing
 /// `Tests/Data/Compatibility/Protos` has the schemas of the last release, and messages between members that the first one encoded.
 @Suite("Messages of the releases")
 struct ReleasedMessagesTests {
-    // This file is four levels below the package's root.
-    private static let root = (0..<4).reduce(URL(filePath: #filePath)) { path, _ in path.deletingLastPathComponent() }
-
     private static func lines(of path: String) throws -> [Substring] {
-        try String(contentsOf: root.appending(path: path), encoding: .utf8).split(separator: "\n")
+        try String(contentsOf: Repository.file(path), encoding: .utf8).split(separator: "\n")
     }
 
     /// Each field and each constant, together with the message or enumeration that it belongs to.
