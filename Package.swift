@@ -97,10 +97,10 @@ let package = Package(
     ]
 )
 
-// The map of the project, from the core upwards. A module may import those that it names, and all that they may import.
-// Tests/TidyTests/ModuleGraphTests.swift checks that, and what must stay out of each product.
+// The map of the project: one folder for each layer, from the core upwards. A module may import those that it names, and
+// all that they may import. ModuleGraphTests checks that, the order of the layers, and what must stay out of each product.
 
-// MARK: Consensus, without sockets: the simulator runs all of it
+// MARK: Consensus and its storage, without sockets
 
 package.targets += [
     .target(name: "CChecksum"),
@@ -111,20 +111,10 @@ package.targets += [
     library("RaftPlatform", ["CPlatform"]),  // The C library, and all that differs between systems.
     library("Raft", ["RaftPlatform", "CChecksum", "DequeModule", "HeapModule", "Logging"]),
     library("RaftStorage", ["Raft"]),  // The data directory.
-    library("RaftCodable", ["Raft"]),  // Codable commands, outputs and states.
-    library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects and waiting.
-    library("RaftGroups", ["RaftStorage"]),  // Many groups on one host.
-]
+    library("RaftHistory", ["Raft"]),  // Checks linearizability for the simulator, `raft bench` and `raft chaos`.
+].located(in: "Sources/Core")
 
-// MARK: Adapters, one for each package, so that a program links only those that it uses
-
-package.targets += [
-    library("RaftLifecycle", ["Raft", "ServiceLifecycle"]),
-    library("RaftMetrics", ["Raft", "CoreMetrics"]),
-    library("RaftTracing", ["Raft", "Tracing"]),
-]
-
-// MARK: Nodes and clients on a network, for any state machine
+// MARK: Calls over mutual TLS
 
 package.targets += [
     .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
@@ -134,18 +124,30 @@ package.targets += [
     library("RaftTransport", ["Raft", "COpenSSL", "CRaftProtos", "CoreMetrics", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     library("RaftProtocol", ["RaftTransport"]),  // The messages of clients and administrators.
     library("RaftRouting", ["RaftProtocol"]),  // Sends them: connections, retries, sessions, `AdminClient`.
-    library("RaftHosting", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),  // Answers them: a node's services.
-    library("RaftEmbedding", ["RaftHosting", "RaftRouting", "RaftGroups", "RaftApplication"]),  // Nodes, hosts, actors.
-    library("RaftRuntime", ["RaftEmbedding", "RaftLifecycle"]),  // Adds them as services.
-]
+].located(in: "Sources/Network")
 
-// MARK: Command lines
+// MARK: Programming models on top of a state machine
 
 package.targets += [
+    library("RaftCodable", ["Raft"]),  // Codable commands, outputs and states.
+    library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects, waiting and replicated actors.
+].located(in: "Sources/Models")
+
+// MARK: Running nodes and hosts, for any state machine
+
+package.targets += [
+    // One adapter for each package, so that a program links only those that it uses.
+    library("RaftLifecycle", ["Raft", "ServiceLifecycle"]),
+    library("RaftMetrics", ["Raft", "CoreMetrics"]),
+    library("RaftTracing", ["Raft", "Tracing"]),
+    library("RaftGroups", ["RaftStorage"]),  // Many groups on one host.
+    library("RaftHosting", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),  // A node's services.
+    library("RaftEmbedding", ["RaftHosting", "RaftRouting", "RaftGroups", "RaftApplication"]),  // Nodes, hosts, actors.
+    library("RaftRuntime", ["RaftEmbedding", "RaftLifecycle"]),  // Adds them as services.
     // Flags, signals, `dev`.
     library("RaftCommandLine", ["RaftHosting", "RaftRouting", "RaftGroups", "ArgumentParser"]),
     library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
-]
+].located(in: "Sources/Runtime")
 
 // MARK: The key-value server
 
@@ -158,34 +160,35 @@ package.targets += [
     library("RaftKeyValue", ["RaftKeyValueModel", "CIndexPages", "CKeyValueProtos", "CLMDB"]),
     library("RaftClient", ["RaftKeyValueModel", "RaftRouting", "CKeyValueProtos"]),
     library("RaftEtcd", ["RaftKeyValueModel", "RaftTransport", "CEtcdProtos"]),  // Serves etcd's clients.
+    library("RaftEtcdClient", ["RaftEtcd", "NIOHPACK", "NIOHTTP2"]),  // Reads the source of an import.
     library("RaftServer", ["RaftHosting", "RaftKeyValue", "RaftClient", "RaftEtcd"]),
-]
+].located(in: "Sources/KeyValue")
 
-// MARK: Simulation
-
-package.targets += [
-    library("RaftHistory", ["Raft"]),  // Checks linearizability, also for `raft bench` and `raft chaos`.
-    library("RaftSimulation", ["RaftApplication", "RaftHistory", "RaftStorage"]),
-]
-
-// MARK: The programs, and what only they need
+// MARK: The programs `raft` and `raft-admin`
 
 package.targets += [
     .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
     library("RaftAdminTool", ["RaftCommandLine", "RaftApplication", "RaftKeyValueModel"]),  // Commands for any cluster.
     program("RaftAdminCommand", ["RaftAdminTool"]),
-    library("RaftEtcdClient", ["RaftEtcd", "NIOHPACK", "NIOHTTP2"]),  // Reads the source of an import.
     program("RaftCommand", ["RaftAdminTool", "RaftServer", "RaftEtcdClient", "RaftHistory"]),
+].located(in: "Sources/Tools")
+
+// MARK: The simulator
+
+package.targets += [
+    library("RaftSimulation", ["RaftApplication", "RaftHistory", "RaftStorage"]),
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
     library("RaftServiceSimulation", ["RaftCampaigns", "RaftEmbedding", "RaftAdminTool"]),  // Actors, as deployed.
     program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
-]
+].located(in: "Sources/Simulation")
 
 // MARK: Examples
 
 package.targets += [
-    .systemLibrary(name: "CSQLite", pkgConfig: "sqlite3", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
+    .systemLibrary(
+        name: "CSQLite", path: "Examples/StateMachines/CSQLite", pkgConfig: "sqlite3",
+        providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
     // Starts a server for a client's example.
     library("ExamplesSupport", ["RaftServer"], path: "Examples/KeyValue/Support"),
 ]
@@ -207,47 +210,61 @@ package.targets += examples
 
 package.targets += [
     library("TestSupport", ["Raft"], path: "Tests/Support"),
-    .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/Tools/CProtobufSpy"),
+    .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/Programs/CProtobufSpy"),
+]
+package.targets += [
     tests(of: "RaftPlatform"),
     tests(of: "Raft"),
     tests(of: "RaftStorage", ["RaftSimulation"]),
+    tests(of: "RaftHistory"),
+    tests("PaperTests", ["Raft"]),
+].located(in: "Tests/Core")
+package.targets += [
+    tests(of: "RaftTransport", ["MetricsTestKit"]),
+    tests(of: "RaftProtocol"),
+    tests(of: "RaftRouting"),
+].located(in: "Tests/Network")
+package.targets += [
     tests(of: "RaftCodable"),
     tests(of: "RaftApplication", ["RaftSimulation"]),
+].located(in: "Tests/Models")
+package.targets += [
     tests(of: "RaftGroups", ["RaftCampaigns"]),
     tests(of: "RaftLifecycle"),
     tests(of: "RaftMetrics", ["MetricsTestKit"]),
     tests(of: "RaftTracing", ["InMemoryTracing", "RaftActors"]),
-    tests(of: "RaftTransport", ["MetricsTestKit"]),
-    tests(of: "RaftProtocol"),
-    tests(of: "RaftRouting"),
     tests(of: "RaftHosting"),
     tests(of: "RaftEmbedding", ["CProtobufSpy", "NIOEmbedded"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors"),
     tests(of: "RaftRuntime"),
+].located(in: "Tests/Runtime")
+package.targets += [
     tests(of: "RaftKeyValueModel"),
     tests(of: "RaftKeyValue", ["RaftSimulation"]),
     tests(of: "RaftClient"),
     tests(of: "RaftEtcd", ["NIOEmbedded", "NIOHPACK", "NIOHTTP2"]),
     tests(of: "RaftServer", ["RaftEtcdClient"]),
-    tests(of: "RaftHistory"),
-    tests(of: "RaftSimulation", exclude: ["mutants.txt", "seeds.txt"]),
     tests(of: "RaftEtcdClient"),
+].located(in: "Tests/KeyValue")
+package.targets += [
     tests(of: "RaftAdminTool"),
     tests(of: "RaftCommand", exclude: ["kubernetes-schema.json"]),
+].located(in: "Tests/Tools")
+package.targets += [
+    tests(of: "RaftSimulation", exclude: ["mutants.txt", "seeds.txt"]),
     tests(of: "RaftCampaigns"),
     tests(of: "RaftKeyValueSimulation"),
     tests(of: "RaftServiceSimulation"),
     tests(of: "RaftSimulateCommand"),
-]
+    tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
+].located(in: "Tests/Simulation")
 
 // MARK: The tests of the whole
 
 package.targets += [
     tests("TidyTests", []),  // The house rules.
-    tests("PaperTests", ["Raft"]),
-    tests("ScenarioTests", ["RaftCampaigns"], exclude: ["mutants.txt"]),  // Runs Tests/Data/Scenarios.
-    // Runs Tests/Tools/Fuzzing/Corpus.
+    // Runs Tests/Programs/Fuzzing/Corpus.
     tests("CorpusTests", ["RaftCommand", "RaftEmbedding", "RaftSimulation", "NIOEmbedded"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),
@@ -256,7 +273,7 @@ package.targets += [
         "ExamplesTests",
         ["RaftSimulation"]
             + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
-]
+].located(in: "Tests/EndToEnd")
 
 // MARK: What only CI builds
 
@@ -277,10 +294,11 @@ if buildsCompatibility {
         released("ActorRelay", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
         // Runs optimized.
-        program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Tools/LongRuns"),
+        program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Programs/LongRuns"),
         // The service and the load of .ci/campaigns/actors.
         .executableTarget(
-            name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Tools/ActorCampaign", packageAccess: false
+            name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Programs/ActorCampaign",
+            packageAccess: false
         ),
         // The fragments in a release's articles, and every public symbol that it had.
         .testTarget(
@@ -293,7 +311,8 @@ if buildsCompatibility {
     ]
     // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
     let programs = package.targets.filter { $0.type == .executable && $0.name.hasPrefix("Released") }
-    package.targets.append(tests("CompatibilityTests", ["IntegrationTests"] + programs.map(\.name)))
+    let compatibilityTests = tests("CompatibilityTests", ["IntegrationTests"] + programs.map(\.name))
+    package.targets += [compatibilityTests].located(in: "Tests/EndToEnd")
 }
 
 // MARK: The choice of tests
@@ -372,6 +391,14 @@ struct ModuleGraph {
 }
 
 // MARK: Kinds of targets
+
+extension [Target] {
+    /// Gives each target the folder with its name within `folder`.
+    func located(in folder: String) -> [Target] {
+        for target in self { target.path = "\(folder)/\(target.name)" }
+        return self
+    }
+}
 
 func dependency(_ name: String) -> Target.Dependency {
     func networked(_ package: String) -> Target.Dependency {

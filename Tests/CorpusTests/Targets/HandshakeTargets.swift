@@ -1,1 +1,0 @@
-../../Tools/Fuzzing/Sources/RaftFuzz/HandshakeTargets.swift

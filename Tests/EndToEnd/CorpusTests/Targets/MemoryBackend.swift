@@ -1,0 +1,1 @@
+../../../Programs/Fuzzing/Sources/RaftFuzz/MemoryBackend.swift

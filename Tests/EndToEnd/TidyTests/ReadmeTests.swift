@@ -1,0 +1,48 @@
+import Foundation
+import TestSupport
+import Testing
+
+@Suite("The README", .heavy)
+struct ReadmeTests {
+    private static func text(_ path: String) throws -> String {
+        try String(contentsOf: Repository.file(path), encoding: .utf8)
+    }
+
+    @Test("The counter example is the one that is compiled")
+    func counter() throws {
+        let readme = try Self.text("README.md")
+        let shown = readme.components(separatedBy: "<!-- counter: begin -->\n```swift\n").dropFirst().first?
+            .components(separatedBy: "```\n<!-- counter: end -->").first
+        #expect(
+            try shown == Self.text("Examples/Actors/Counter/Counter.swift"),
+            "copy Examples/Actors/Counter/Counter.swift between the two marks of README.md")
+        #expect(try #require(shown).count(where: \.isNewline) <= 40)
+    }
+
+    @Test("Every module is listed with its layer in the page about the architecture")
+    func map() throws {
+        let rows = try Self.text("docs/internals/architecture.md").split(separator: "\n")
+        for (module, layer) in try Layer.ofModules() {
+            #expect(rows.contains { $0.hasPrefix("| [\(layer.rawValue)]") && $0.contains("`\(module)`") }, "\(module)")
+        }
+    }
+
+    @Test("Its figures are those of the page about performance")
+    func figures() throws {
+        let part = try #require(
+            try Self.text("README.md").firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
+        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
+        let page = try Self.text("docs/reference/performance.md")
+        #expect(figures.count >= 3)
+        for figure in figures { #expect(page.contains(" \(figure) "), "\(figure)") }
+    }
+
+    @Test("Its chart shows the rates of its figures")
+    func chart() throws {
+        let readme = try Self.text("README.md")
+        let part = try #require(readme.firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
+        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
+        let bars = try #require(part.1.firstMatch(of: /bar \[(.+)\]/)).1.components(separatedBy: ", ")
+        for bar in bars { #expect(figures.contains(bar), "run Benchmarks/measure --write-only") }
+    }
+}

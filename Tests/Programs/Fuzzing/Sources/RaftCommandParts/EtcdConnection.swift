@@ -1,0 +1,1 @@
+../../../../../Sources/KeyValue/RaftEtcdClient/EtcdConnection.swift

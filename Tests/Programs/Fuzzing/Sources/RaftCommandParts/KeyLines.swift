@@ -1,0 +1,1 @@
+../../../../../Sources/Tools/RaftCommand/Keys/KeyLines.swift

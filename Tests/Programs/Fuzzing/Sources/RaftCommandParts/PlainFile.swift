@@ -1,0 +1,1 @@
+../../../../../Sources/Tools/RaftAdminTool/Input/PlainFile.swift

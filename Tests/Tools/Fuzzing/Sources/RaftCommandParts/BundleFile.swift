@@ -1,1 +1,0 @@
-../../../../../Sources/RaftAdminTool/Bundles/BundleFile.swift

@@ -1,1 +1,0 @@
-../../../../../Sources/RaftAdminTool/Installed/EnvironmentFile.swift

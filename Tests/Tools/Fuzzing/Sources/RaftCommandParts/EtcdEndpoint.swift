@@ -1,1 +1,0 @@
-../../../../../Sources/RaftEtcdClient/EtcdEndpoint.swift

@@ -1,1 +1,0 @@
-../../../../../Sources/RaftCommand/Keys/KeyLines.swift

@@ -1,1 +1,0 @@
-../../../../../Sources/RaftAdminTool/Input/PlainFile.swift

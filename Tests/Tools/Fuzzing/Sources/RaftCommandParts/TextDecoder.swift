@@ -1,1 +1,0 @@
-../../../../../Sources/RaftCommand/Input/TextDecoder.swift

@@ -1,1 +1,0 @@
-../../../../../Sources/RaftCommand/Keys/TransactionText.swift
