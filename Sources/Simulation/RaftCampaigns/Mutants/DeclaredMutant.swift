@@ -49,10 +49,10 @@ package struct DeclaredMutant: Sendable, Hashable {
     private static let ofMistakes: [DeclaredMutant] = [
         .init(
             "79.1", "name-never-held", "Each actor that meets a bug costs a restart",
-            from: "the rule for holds", in: "Raft/Traps/HoldRules", profile: .mistakes),
+            from: "the rule for holds", in: "Raft/Safeguards/Traps/HoldRules", profile: .mistakes),
         .init(
             "79.2", "hold-ends-before-version", "A hold ends while the correction is still switched off",
-            from: "the rule for holds", in: "Raft/Traps/HoldRules", profile: .mistakes),
+            from: "the rule for holds", in: "Raft/Safeguards/Traps/HoldRules", profile: .mistakes),
         .init(
             "80.1", "parked-messages-stay", "A leader does not notice that a hold has ended",
             from: "the rule that work waits", in: "RaftApplication/Delivery/Parking/RedeliveryRules", profile: .mistakes
@@ -62,17 +62,17 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "the rule that work waits", in: "RaftApplication/Actors/ActorGroup+Delivery", profile: .mistakes),
         .init(
             "81.1", "start-ignores-trap-mark", "Only the dying process can name what has trapped",
-            from: "the rule for traps", in: "Raft/Traps/ProcessMarks", profile: .traps),
+            from: "the rule for traps", in: "Raft/Safeguards/Traps/ProcessMarks", profile: .traps),
         .init(
             "82.1", "messages-not-logged", "Each replica numbers and sends its own messages",
             from: "the rule that a split does not travel", in: "RaftApplication/Delivery/MessageStore",
             profile: .mistakes),
         .init(
             "83.1", "tie-never-broken", "A split without a majority stays",
-            from: "the rule that a split ends", in: "Raft/StateMachine/TieBreak", profile: .mistakes),
+            from: "the rule that a split ends", in: "Raft/Safeguards/Digests/TieBreak", profile: .mistakes),
         .init(
             "84.1", "migration-not-rehearsed", "A migration first meets the data when there is no way back",
-            from: "the rules for releases", in: "Raft/Replay/Rehearsal", profile: .mistakes),
+            from: "the rules for releases", in: "Raft/Safeguards/Replay/Rehearsal", profile: .mistakes),
         .init(
             "84.2", "version-raised-unchecked", "Groups rise while a host runs the earlier release",
             from: "the rules for releases", in: "RaftAdminTool/Application/ProgramVersions", profile: .mistakes),
@@ -121,13 +121,13 @@ package struct DeclaredMutant: Sendable, Hashable {
     private static let ofTraps: [DeclaredMutant] = [
         .init(
             "75.1", "majority-passes-over", "An entry is passed over once a majority has trapped at it",
-            from: "the rule for traps", in: "Raft/Traps/PassOverRules", profile: .traps),
+            from: "the rule for traps", in: "Raft/Safeguards/Traps/PassOverRules", profile: .traps),
         .init(
             "75.2", "withdrawn-testimony-counts", "The word of a member that has tried the entry again still counts",
-            from: "the rule for traps", in: "Raft/Traps/PassOverRules", profile: .traps),
+            from: "the rule for traps", in: "Raft/Safeguards/Traps/PassOverRules", profile: .traps),
         .init(
             "75.3", "replay-testifies", "A member that traps in a replay says that it has never applied the entry",
-            from: "the rule for traps", in: "Raft/Traps/ReplicaTraps", profile: .traps),
+            from: "the rule for traps", in: "Raft/Safeguards/Traps/ReplicaTraps", profile: .traps),
     ]
 
     private static let ofRaft: [DeclaredMutant] = [
@@ -143,13 +143,13 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "eliben/raft, missing-persist tests", in: "Raft/Roles/Candidate/CandidateRules"),
         .init(
             "2.3", "term-before-disk", "A reply names a term that is not durable yet",
-            from: "eliben/raft, missing-persist tests", in: "Raft/State/NodeState"),
+            from: "eliben/raft, missing-persist tests", in: "Raft/Roles/State/NodeState"),
         .init(
             "3.1", "vote-forgotten-at-start", "A start keeps the term and forgets the vote", from: "canonical/raft 386",
-            in: "Raft/State/NodeState"),
+            in: "Raft/Roles/State/NodeState"),
         .init(
             "3.2", "vote-kept-in-next-term", "A new term begins with the vote of the last one",
-            from: "canonical/raft 386", in: "Raft/State/NodeState"),
+            from: "canonical/raft 386", in: "Raft/Roles/State/NodeState"),
         .init(
             "4.1", "vote-for-any-log", "A vote goes to a candidate whose log is behind", from: "Raft §5.4.1",
             in: "Raft/Rules/Voting"),
@@ -245,7 +245,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "Raft §6, Figure 10", in: "Raft/Membership/MembershipChange", profile: .churn),
         .init(
             "20.4", "loss-of-vote-at-append", "A voter whose log ends its vote, uncommitted, does not campaign",
-            from: "Raft §6", in: "Raft/State/NodeState", profile: .churn),
+            from: "Raft §6", in: "Raft/Roles/State/NodeState", profile: .churn),
         .init(
             "20.5", "inherited-change-taken-back",
             "A change that an earlier leader began is taken back before this one has committed anything",
@@ -292,7 +292,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Roles/Leader/Reads/LeaderRules+Reads", "Raft/Reads/LeaderLease"),
         .init(
             "26.4", "lease-forgotten-at-start", "A voter that starts again forgets the lease that may rest on it",
-            from: "dissertation §6.4.1", in: "Raft/State/NodeState"),
+            from: "dissertation §6.4.1", in: "Raft/Roles/State/NodeState"),
         .init(
             "26.5", "lease-without-entry", "A lease rests on voters that do not hold the entry which allows it",
             from: "dissertation §6.4.1", in: "Raft/Roles/Leader/Reads/LeaderRules+Reads"),
@@ -332,19 +332,19 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "openraft 1829", in: "Raft/Snapshots/SnapshotState"),
         .init(
             "31.1", "retry-applied-twice", "A retried command is applied again", from: "dissertation §6.3",
-            in: "Raft/Sessions/SessionTable"),
+            in: "Raft/StateMachine/Sessions/SessionTable"),
         .init(
             "31.2", "retry-after-new-leader", "A command retried in a later term is applied again",
-            from: "dissertation §6.3", in: "Raft/Sessions/SessionTable"),
+            from: "dissertation §6.3", in: "Raft/StateMachine/Sessions/SessionTable"),
         .init(
             "31.3", "reply-not-stored", "A retried command is answered with nothing", from: "dissertation §6.3",
-            in: "Raft/Sessions/SessionTable"),
+            in: "Raft/StateMachine/Sessions/SessionTable"),
         .init(
             "31.4", "expire-ends-active", "An order to end a silent session ends one that was heard of since",
-            from: "dissertation §6.3", in: "Raft/Sessions/SessionTable"),
+            from: "dissertation §6.3", in: "Raft/StateMachine/Sessions/SessionTable"),
         .init(
             "32.1", "apply-before-commit", "What is durable is applied before it is committed", from: "Raft, Figure 2",
-            in: "Raft/State/NodeState"),
+            in: "Raft/Roles/State/NodeState"),
         .init(
             "32.2", "apply-out-of-order", "Runs are applied out of order", from: "Raft, Figure 2",
             in: "Raft/StateMachine/Applier"),
@@ -391,7 +391,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             in: "Raft/Log/LogWriter"),
         .init(
             "37.2", "apply-backlog-forgotten", "What a busy state machine could not take yet is forgotten",
-            from: "lost wake-ups", in: "Raft/State/NodeState"),
+            from: "lost wake-ups", in: "Raft/Roles/State/NodeState"),
         .init(
             "38.1", "never-leader-stays", "A leader that is never to lead does not hand over",
             from: "MongoDB, priority takeover", in: "Raft/Roles/Leader/LeaderRules+Transfer"),
@@ -404,10 +404,10 @@ package struct DeclaredMutant: Sendable, Hashable {
         .init(
             "39.1", "forward-loss-is-nothing",
             "A write that was passed on and lost sight of is said to have done nothing",
-            from: "etcd, forwarded proposals", in: "Raft/Forwarding/ForwardLink"),
+            from: "etcd, forwarded proposals", in: "Raft/Node/Forwarding/ForwardLink"),
         .init(
             "39.2", "forward-sent-twice", "A write is passed on twice, in case that the first was lost",
-            from: "etcd, forwarded proposals", in: "Raft/Forwarding/ForwardLink"),
+            from: "etcd, forwarded proposals", in: "Raft/Node/Forwarding/ForwardLink"),
         .init(
             "40", "half-is-majority", "Half of an even number of voters is taken for a majority",
             from: "even clusters, Raft §5.2", in: "Raft/Membership/VoterQuorum"),
@@ -432,10 +432,10 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "canonical/raft, rollback tests", in: "Raft/Snapshots/SnapshotRecovery", profile: .churn),
         .init(
             "43.1", "session-ends-early", "A silent session ends after half of its time",
-            from: "dissertation §6.3", in: "Raft/Sessions/AppliedSessions"),
+            from: "dissertation §6.3", in: "Raft/StateMachine/Sessions/AppliedSessions"),
         .init(
             "43.2", "reply-forgotten-early", "A session forgets one reply more than its client has acknowledged",
-            from: "dissertation §6.3", in: "Raft/Sessions/SessionTable"),
+            from: "dissertation §6.3", in: "Raft/StateMachine/Sessions/SessionTable"),
         .init(
             "44", "lease-by-own-timeout", "A leader takes its own election timeout for the time that voters wait",
             from: "hashicorp/raft, LeaderLeaseTimeout", in: "Raft/Reads/LeaderLease"),
@@ -498,7 +498,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "Alagappan and others, 2018", in: "RaftStorage/Directory/VoteFile", profile: .disk),
         .init(
             "50", "recovery-of-any-member", "A cluster is recovered from a member though another one holds more",
-            from: "etcd, disaster recovery", in: "Raft/Recovery/RecoveryPlan"),
+            from: "etcd, disaster recovery", in: "Raft/Membership/Recovery/RecoveryPlan"),
         .init(
             "51", "leases-remembered",
             "Who begins to lead again lets clients' leases end when it had last known them to",
@@ -573,10 +573,10 @@ package struct DeclaredMutant: Sendable, Hashable {
             scenario: "76-preferred-leader-lacks-a-zone"),
         .init(
             "54.1", "rounds-never-longer", "Elections keep their length when answers come too late",
-            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+            from: "an earlier release", in: "Raft/Roles/State/ElectionPace", with: [.slowdown]),
         .init(
             "54.2", "slow-disks-never-lead", "Every leader steps down when all disks have become slow",
-            from: "an earlier release", in: "Raft/State/ElectionPace", with: [.slowdown]),
+            from: "an earlier release", in: "Raft/Roles/State/ElectionPace", with: [.slowdown]),
         .init(
             "54.3", "timers-never-longer", "Derived timers do not follow a network that has become slower",
             from: "the rule for timers", in: "Raft/Membership/ClusterTiming", with: [.slowdown, .zones]),
@@ -602,7 +602,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "the rule for relays", in: "Raft/Roles/Leader/Replication/Relay", with: [.zones]),
         .init(
             "57.1", "campaign-one-change-back", "A node campaigns only if it voted before the last change of members",
-            from: "an earlier release", in: "Raft/State/NodeState", scenario: "53-redirected-change-taken-back"),
+            from: "an earlier release", in: "Raft/Roles/State/NodeState", scenario: "53-redirected-change-taken-back"),
         .init(
             "57.2", "deferred-without-deadline", "A deferred change waits beyond its deadline",
             from: "an earlier release", in: "Raft/Roles/Leader/Membership/LeaderRules+Membership",
