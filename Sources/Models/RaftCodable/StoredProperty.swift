@@ -1,17 +1,7 @@
-internal import SwiftShims
+internal import Raft
 
-// `Mirror` cannot write, and a key path cannot be made from a name. So this file uses the runtime's functions behind
-// `Mirror`, which give the type and the offset of each stored property. Memory is accessed only as that type, and only for
-// strong variables.
-
-@_silgen_name("swift_reflectionMirror_recursiveCount")
-private func propertyCount(_: Any.Type) -> Int
-
-@_silgen_name("swift_reflectionMirror_recursiveChildMetadata")
-private func propertyType(_: Any.Type, index: Int, _: UnsafeMutablePointer<_FieldReflectionMetadata>) -> Any.Type
-
-@_silgen_name("swift_reflectionMirror_recursiveChildOffset")
-private func propertyOffset(_: Any.Type, index: Int) -> Int
+// `Mirror` cannot write, and a key path cannot be made from a name. So this file uses the type and the offset of each
+// stored property. Memory is accessed only as that type, and only for strong variables.
 
 /// A stored `var` of a struct or a class.
 struct StoredProperty<Root> {
@@ -22,14 +12,10 @@ struct StoredProperty<Root> {
     private let offset: Int
 
     static var all: [StoredProperty] {
-        (0..<propertyCount(Root.self)).compactMap { index in
-            var field = _FieldReflectionMetadata()
-            let type = propertyType(Root.self, index: index, &field)
-            defer { field.freeFunc?(field.name) }
-            guard field.isVar, let name = field.name else { return nil }
-            return StoredProperty(
-                name: String(cString: name), type: type, isStrong: field.isStrong,
-                offset: propertyOffset(Root.self, index: index))
+        TypeField.all(of: Root.self).enumerated().filter(\.element.isVariable).map { index, field in
+            StoredProperty(
+                name: field.name, type: field.type, isStrong: field.isStrong,
+                offset: TypeField.offset(ofProperty: index, in: Root.self))
         }
     }
 

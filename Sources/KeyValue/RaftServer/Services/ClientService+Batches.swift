@@ -13,7 +13,7 @@ extension ClientService {
         call.count(under: batch.method)
         try call.count(as: batch.requests.count)
         guard var commands = plainPuts(in: batch, byteCount: call.request.count) else {
-            for write in BatchResults.split(call, batch) { writeKey(write) }
+            for write in Self.split(call, batch) { writeKey(write) }
             return
         }
         commands[0].trace = call.span?.context
@@ -22,10 +22,28 @@ extension ClientService {
             .success([])
         } completion: { replies in
             if let response = Self.response(toPuts: replies) { return call.respond(response) }
-            for (write, reply) in zip(BatchResults.split(call, batch), replies) {
+            for (write, reply) in zip(Self.split(call, batch), replies) {
                 self.answer(plainPut: write, reply.result)
             }
         }
+    }
+
+    /// Returns a call for each write. The batch is answered when all of them are.
+    private static func split(_ call: ServerCall, _ batch: WriteBatchRequest) -> [ServerCall] {
+        let replies = Locked(BatchReplies<Result<[UInt8], RPCStatus>>(count: batch.requests.count))
+        let splitter = ServerCall.Splitter(call, into: batch.method) { position, answer in
+            let short = answer.mapError { RPCStatus($0.code, $0.message.cut(toBytes: 1024), details: $0.details) }
+            let answers = replies.withLock { replies in
+                replies.set(short, at: position)
+                return replies.takeIfComplete()
+            }
+            guard let answers else { return }
+            var failures: [RPCStatus.Code] = []
+            for case .failure(let status) in answers { failures.append(status.code) }
+            call.count(failures: failures)
+            call.respond(BatchResponse(results: answers).encoded())
+        }
+        return batch.requests.indices.map { splitter.call(at: $0, Array(batch.requests[$0])) }
     }
 
     /// Returns nil unless all writes are valid puts that need no session, no permission and no forwarding.

@@ -1,1 +1,1 @@
-../../../Programs/Fuzzing/Sources/RaftFuzz/MemoryBackend.swift
+../../../KeyValue/RaftEtcdTests/MemoryBackend.swift

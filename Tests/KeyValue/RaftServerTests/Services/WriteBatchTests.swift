@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Batches of writes at the server", .live, .timeLimit(.minutes(20)))
 struct WriteBatchTests {
-    private typealias Answer = BatchResults.Answer
+    private typealias Answer = Result<[UInt8], RPCStatus>
 
     private func put(_ key: String, in session: SessionRequest? = nil) -> [UInt8] {
         PutRequest(key: Array(key.utf8), value: [1], session: session).encoded()

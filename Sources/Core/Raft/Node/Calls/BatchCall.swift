@@ -11,7 +11,7 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     private let count: Int
     private let takesStored: Bool
     private let encode: RunOutputs<Output>.Encode
-    private let replies: Locked<BatchReplies>
+    private let replies: Locked<BatchReplies<EncodedReply>>
     private var completion: Completion?
     /// Not set for a single command, which may be forwarded and then has no entry here.
     private var firstIndex: LogIndex?
@@ -78,7 +78,7 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     override func failed(_ error: RaftError) { update { $0.failMissing(with: error) } }
 
     @inline(__always)
-    private func update(_ change: (inout BatchReplies) -> Void) {
+    private func update(_ change: (inout BatchReplies<EncodedReply>) -> Void) {
         let complete = replies.withLock { replies in
             change(&replies)
             return replies.takeIfComplete()

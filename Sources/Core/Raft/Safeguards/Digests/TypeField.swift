@@ -12,6 +12,9 @@ private func propertyCount(_: Any.Type) -> Int
 @_silgen_name("swift_reflectionMirror_recursiveChildMetadata")
 private func propertyType(_: Any.Type, index: Int, _: UnsafeMutablePointer<_FieldReflectionMetadata>) -> Any.Type
 
+@_silgen_name("swift_reflectionMirror_recursiveChildOffset")
+private func propertyOffset(_: Any.Type, index: Int) -> Int
+
 /// A stored property, an element of a tuple, or a case of an enum.
 package struct TypeField {
     package enum Kind: UInt {
@@ -29,6 +32,13 @@ package struct TypeField {
     package let name: String
     /// `Any` if it is not known.
     package let type: Any.Type
+    /// Whether it is a stored `var`.
+    package var isVariable = false
+    /// False for `weak` and `unowned`.
+    package var isStrong = true
+
+    /// The position in bytes of a stored property, by its index in ``all(of:)``.
+    package static func offset(ofProperty index: Int, in type: Any.Type) -> Int { propertyOffset(type, index: index) }
 
     package static func all(of type: Any.Type) -> [TypeField] {
         switch Kind(of: type) {
@@ -43,7 +53,9 @@ package struct TypeField {
             var field = _FieldReflectionMetadata()
             let type = propertyType(type, index: index, &field)
             defer { field.freeFunc?(field.name) }
-            return TypeField(name: field.name.map { String(cString: $0) } ?? "", type: type)
+            return TypeField(
+                name: field.name.map { String(cString: $0) } ?? "", type: type, isVariable: field.isVar,
+                isStrong: field.isStrong)
         }
     }
 
