@@ -106,21 +106,33 @@ struct Leadership: Sendable {
     /// Resigns, so that the next candidate can lead at once. If this fails, the lease expires on its own.
     func resign() async { _ = try? await election.client.revokeLease(lease, timeout: election.patience) }
 
-    /// Keeps the lease alive until the task is cancelled or the leadership is lost.
     private func keep() async throws {
-        var end = since + election.patience
+        try await Self.renew(since: since, patience: election.patience, clock: ContinuousClock()) {
+            timeout throws(RaftClientError) in
+            try await election.client.keepLeaseAlive(lease, timeout: timeout) != nil
+        }
+    }
+
+    /// Keeps a lease alive until the task is cancelled or the leadership is lost.
+    ///
+    /// - Parameter keepAlive: Renews the lease within a timeout, and returns whether it still exists.
+    static func renew<Time: Clock<Duration>>(
+        since: Time.Instant, patience: Duration, clock: Time,
+        keepAlive: (Duration) async throws(RaftClientError) -> Bool
+    ) async throws {
+        var end = since.advanced(by: patience)
         while true {
-            try await Task.sleep(until: min(ContinuousClock.now + election.patience / 3, end), clock: .continuous)
-            let begun = ContinuousClock.now
+            try await clock.sleep(until: min(clock.now.advanced(by: patience / 3), end), tolerance: nil)
+            let begun = clock.now
             guard begun < end else { throw Lost() }
             do throws(RaftClientError) {
-                guard try await election.client.keepLeaseAlive(lease, timeout: end - begun) != nil else {
+                guard try await keepAlive(begun.duration(to: end)) else {
                     throw RaftClientError(.refused, "the lease is over")
                 }
-                end = begun + election.patience
+                end = begun.advanced(by: patience)
             } catch {
                 // The lease lives at least until `end`, measured by our own clock from before the call.
-                guard error.code == .unavailable, ContinuousClock.now < end else { throw Lost() }
+                guard error.code == .unavailable, clock.now < end else { throw Lost() }
             }
         }
     }

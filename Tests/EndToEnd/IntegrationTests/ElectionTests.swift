@@ -10,22 +10,44 @@ import Testing
 
 @Suite("The election example", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct ElectionTests {
-    @Test("A leader that cannot reach the cluster stops when its lease may have ended, and no more than a third later")
-    func silence() async throws {
-        let patience = Duration.seconds(9)
-        // The example uses the real clock. A busy machine may delay one attempt; a wrong deadline delays all of them.
-        var times: [Duration] = []
-        for _ in 1...3 {
-            let time = try await leadershipTime(patience: patience)
-            times.append(time)
-            if time < patience * 1.25 { break }
+    /// Its time passes only when somebody sleeps.
+    private struct SkippingClock: Clock {
+        private let instant = Locked(ContinuousClock.now)
+        let minimumResolution = Duration.zero
+
+        var now: ContinuousClock.Instant { instant.withLock { $0 } }
+
+        func sleep(until deadline: ContinuousClock.Instant, tolerance: Duration?) {
+            instant.withLock { $0 = max($0, deadline) }
         }
-        let shortest = try #require(times.min())
-        #expect(shortest >= patience && shortest < patience * 1.25, "\(times)")
     }
 
-    /// Elects a leader, kills the cluster, and returns how long the leadership lasted.
-    private func leadershipTime(patience: Duration) async throws -> Duration {
+    private let patience = Duration.seconds(9)
+
+    @Test(
+        "A leader stops exactly when its lease may have ended, however long its calls take to fail",
+        arguments: [0, 2], [Duration.zero, .seconds(1), .seconds(60)])
+    func deadline(renewalCount: Int, timeToFail: Duration) async {
+        let clock = SkippingClock()
+        var lastRenewal = clock.now
+        var callCount = 0
+        await #expect(throws: Leadership.Lost.self) {
+            try await Leadership.renew(since: clock.now, patience: patience, clock: clock) {
+                timeout throws(RaftClientError) in
+                callCount += 1
+                let succeeds = callCount <= renewalCount
+                if succeeds { lastRenewal = clock.now }
+                clock.sleep(until: clock.now + (succeeds ? .seconds(1) : min(timeout, timeToFail)), tolerance: nil)
+                guard succeeds else { throw RaftClientError(.unavailable, "no node answers") }
+                return true
+            }
+        }
+        #expect(callCount > renewalCount)
+        #expect(clock.now - lastRenewal == patience)
+    }
+
+    @Test("A leader that cannot reach the cluster stops its work, but not before its lease may have ended")
+    func silence() async throws {
         let cluster = try await DevCluster(["--no-restart"])
         let certificates = cluster.data + "/certificates"
         let tls = try TLSContext(
@@ -46,6 +68,6 @@ struct ElectionTests {
         }
         let time = try #require(ended.withLock { $0 }) - leadership.since
         await client.close()
-        return time
+        #expect(time >= patience)
     }
 }

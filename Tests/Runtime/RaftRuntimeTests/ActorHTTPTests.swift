@@ -128,7 +128,7 @@ struct ActorHTTPTests {
         return transcript
     }
 
-    /// Repeats a call that a busy machine has delayed.
+    /// Repeats a call once, because an election on a busy machine may interrupt it.
     private func post(
         _ path: String, _ body: String = "{}", field: String = "Accept: */*", as tls: TLSFiles?, to id: NodeID = 2
     ) async throws -> Transcript {
@@ -136,10 +136,10 @@ struct ActorHTTPTests {
             "POST /actors/book/\(path)?timeout=60 HTTP/1.1", "Content-Type: application/json", field,
             "Content-Length: \(body.utf8.count)", "", body,
         ]
-        while true {
-            let answer = try await send(lines.joined(separator: "\r\n"), as: tls, to: id)
-            if !answer.text.contains(/"reason":"(unavailable|outcomeUnknown)"/) { return answer }
-        }
+        let request = lines.joined(separator: "\r\n")
+        let answer = try await send(request, as: tls, to: id)
+        guard answer.text.contains(/"reason":"(unavailable|outcomeUnknown)"/) else { return answer }
+        return try await send(request, as: tls, to: id)
     }
 
     /// The names of the calls that are served; nil if the handshake fails.

@@ -322,16 +322,14 @@ struct LimitTests {
         signal(SIGPIPE, SIG_IGN)
         let lab = try AttackLab(
             limits: limits {
-                $0.stallTimeout = .milliseconds(300)
+                // A busy machine must not delay the client that reads for so long.
+                $0.stallTimeout = .seconds(10)
                 $0.keepaliveInterval = .milliseconds(50)
             })
         let slow = try await slowReader(lab, asking: 8)
         try await eventually("the client that reads nothing is disconnected") { try await isDropped(slow) }
-        // On a busy machine this client may stall too, and is then rightly disconnected.
-        try await eventually("a client that reads gets everything") {
-            let good = try await slowReader(lab, asking: 8)
-            return try await good.read(atMost: 8 << 20) >= (8 << 20)
-        }
+        let good = try await slowReader(lab, asking: 8)
+        #expect(try await good.read(atMost: 8 << 20) >= 8 << 20)
         await lab.stop()
     }
 
