@@ -42,6 +42,7 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory '*'
       - uses: actions/cache@v4
+        if: inputs.long
         with:
           path: ~/.cache/swift-raft
           key: released-programs-${{ hashFiles('Tests/Data/Compatibility/releases.txt') }}
@@ -50,6 +51,5 @@ jobs:
       - run: .ci/run tests
       - run: .ci/run interface
       - run: .ci/run optimized
-      - run: .ci/run upgrade
       - if: inputs.long
-        run: .ci/run library system costs long
+        run: .ci/run upgrade library system costs long

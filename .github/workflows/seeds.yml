@@ -1,0 +1,20 @@
+name: Fresh seeds
+
+on:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  simulate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    container: swift:6.3-bookworm
+    steps:
+      - run: apt-get update && apt-get install -y git libssl-dev liblmdb-dev libprotobuf-c-dev pkg-config
+      - uses: actions/checkout@v4
+      - run: swift build -c release --static-swift-stdlib --product raft-simulate
+      - run: .ci/campaigns/fresh-seeds 60
