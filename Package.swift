@@ -292,6 +292,7 @@ if buildsCompatibility {
         released("ActorQueue", ["RaftActors"], settings: []),
         released("ActorBank", ["RaftActors"], settings: []),
         released("ActorRelay", ["RaftActors"], settings: []),
+        released("ActorDiary", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
         // Runs optimized.
         program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Programs/LongRuns"),

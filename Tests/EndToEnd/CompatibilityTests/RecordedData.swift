@@ -9,6 +9,8 @@ import Testing
 /// Most are the directories of three killed members, with snapshots and later entries, and a backup.
 enum RecordedData: String, CaseIterable {
     case server, application, hosts, actors, bundles, work, revocation
+    /// It uses the archive of `server`, so it is recorded after that.
+    case outputs
 
     /// The oldest release with such an archive. Those of 0.1.0 and 0.2.0 have another form.
     var firstRelease: String {
@@ -16,6 +18,7 @@ enum RecordedData: String, CaseIterable {
         case .server, .application, .hosts: "0.3.0"
         case .actors, .bundles: "0.4.0"
         case .work, .revocation: "0.5.0"
+        case .outputs: "0.6.0"
         }
     }
 
@@ -31,6 +34,7 @@ enum RecordedData: String, CaseIterable {
         case .bundles: try await RecordedBundles.record(archive)
         case .work: try await RecordedWork.record(archive)
         case .revocation: try await RecordedRevocation.record(archive)
+        case .outputs: try await RecordedOutputs.record(in: folder)
         }
     }
 
@@ -45,6 +49,7 @@ enum RecordedData: String, CaseIterable {
         case .bundles: try await RecordedBundles.verify(archive)
         case .work: try await RecordedWork.verify(archive)
         case .revocation: try await RecordedRevocation.verify(archive)
+        case .outputs: try await RecordedOutputs.verify(in: folder)
         }
     }
 
@@ -53,7 +58,7 @@ enum RecordedData: String, CaseIterable {
         /// The archives of 0.3.0 have no reports, and only the server's has a backup.
         let isComplete: Bool
 
-        fileprivate init(of data: RecordedData, in folder: String) {
+        init(of data: RecordedData, in folder: String) {
             (path, isComplete) = ("\(folder)/\(data).tar.gz", !folder.hasSuffix("/0.3.0"))
         }
 
