@@ -6,8 +6,8 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             commandName: "send", abstract: "Send a message or a query to an actor, and print the reply as JSON.",
             discussion: """
                 Uses the context's client certificate, and the service allows or refuses it like any client's call. A \
-                refusal that is a case of the reply counts as success. With -o json, a Decimal, URL, Date or Duration in the \
-                reply has its coded form.
+                refusal that is a case of the reply counts as success. With -o json or RAFT_CODED_JSON=1, a Decimal, URL, \
+                Date or Duration in the reply has its coded form.
 
                 \(Failure.exitCodeHelp)
                 """)
@@ -52,6 +52,7 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
         guard let fields = json == "-" ? String(validating: try Console.readAll(), as: UTF8.self) : json else {
             throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
         }
+        let isCoded = try options.printsCodedJSON
         let context = try options.loadContext()
         let tls = try context.tls(.client).context
         var settings = ActorClient<Program>.Options()
@@ -60,7 +61,7 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             endpoints: context.endpoints, options: settings, client: { tls }, administrator: { tls })
         let send = { (client: ActorClient<Program>) in
             let actor = client.actor(kind: kind, id)
-            return try await call(options.output == .json ? actor : actor.withReadableJSON, with: fields)
+            return try await call(isCoded ? actor : actor.withReadableJSON, with: fields)
         }
         let reply = try await withClosing(client, send) { await client.close() }
         return (options.output == .json ? JSON.object([.init("reply", .verbatim(reply))]).text : reply) + "\n"

@@ -7,7 +7,8 @@ struct ActorShow<Program: ActorProgram>: AsyncParsableCommand {
             discussion: """
                 The backlog counts its messages to other actors that are not confirmed. At most \
                 \(ActorReport.maximumItemCount) timers and effects are listed, with the ids of `raft timer` and `raft effect`. \
-                Needs the context's admin certificate, and is audited.
+                Needs the context's admin certificate, and is audited. With -o json or RAFT_CODED_JSON=1, a Decimal, URL, Date \
+                or Duration has its coded form.
 
                 Exits with 3 if the actor does not exist, and with 1 if its state cannot be shown. The rest is shown all the same.
 
@@ -27,6 +28,7 @@ struct ActorShow<Program: ActorProgram>: AsyncParsableCommand {
 
     func result() async throws -> (text: String, failure: Failure?) {
         try Program.checkArguments(kind: kind, id: id)
+        let isCoded = try options.printsCodedJSON
         let (report, group) = try await options.withInspector(of: Program.self) {
             (try await $0.report(of: kind, id), $0.group(of: kind, id))
         }
@@ -35,24 +37,26 @@ struct ActorShow<Program: ActorProgram>: AsyncParsableCommand {
             report.exists
             ? report.problem.map { Failure(.refused, "cannot show the state of \(name): \($0); ask it with a query") }
             : Failure(.absent, "\(name) does not exist")
-        return (options.output == .json ? json(report, group).text + "\n" : text(report, group), failure)
+        if options.output == .json { return (json(report, group).text + "\n", failure) }
+        return (text(report, group, isCoded: isCoded), failure)
     }
 
-    private func text(_ report: ActorReport, _ group: String) -> String {
+    private func text(_ report: ActorReport, _ group: String, isCoded: Bool) -> String {
+        func form(_ coded: String, _ readable: String?) -> String { isCoded ? coded : readable ?? coded }
         func count(_ all: Int, shown: Int) -> String { all > shown ? "\(all), the first \(shown) below" : "\(all)" }
         let summary = Table(rows: [
             ["actor", ActorNames.actor(kind, id)], ["group", "\(group), led by host \(report.host)"],
-            ["state", report.readableState ?? report.state ?? "-"],
+            ["state", form(report.state ?? "-", report.readableState)],
             ["timers", count(report.timerCount, shown: report.timers.count)],
             ["effects", count(report.effectCount, shown: report.effects.count)], ["backlog", "\(report.backlog)"],
         ])
         var (timers, effects) = (Table(["ID", "DUE", "TIMER"]), Table(["ID", "FAILURES", "EFFECT", "PROBLEM"]))
         for timer in report.timers {
-            let value = timer.readableValue ?? timer.value
+            let value = form(timer.value, timer.readableValue)
             timers.add([timer.id, timer.due.map(UTC.text) ?? "held", value].map { .init($0) })
         }
         for effect in report.effects {
-            let value = effect.readableValue ?? effect.value
+            let value = form(effect.value, effect.readableValue)
             effects.add([effect.id, "\(effect.failureCount)", value, effect.problem ?? "-"].map { .init($0) })
         }
         let tables = [summary, report.timers.isEmpty ? nil : timers, report.effects.isEmpty ? nil : effects]

@@ -1,3 +1,4 @@
+import Foundation
 import TestSupport
 import Testing
 
@@ -53,6 +54,23 @@ struct ReleasedCommandsTests {
         ("put a", 2, []),
         ("nonsense", 2, []),
     ]
+
+    @Test("RAFT_CODED_JSON=1 prints the dates of replies, states, timers and effects as 0.5.0 did")
+    func codedJSON() async throws {
+        let host = try await RecordedOutputs.startDiary(from: ReleasedDataTests.folder.appending(path: "0.6.0").path)
+        func run(_ words: String, _ value: String) async throws -> CommandOutput {
+            try await RecordedOutputs.run("export RAFT_CODED_JSON=\(value); diary actor \(words)", at: host)
+        }
+        let query = "send day monday appointments"
+        let wrapped = try await run(query + " -o json", "0").text
+        #expect(try await #"{"reply":\#(run(query, "1").text.dropLast())}\#n"# == wrapped)
+        for words in [query, "show day monday"] {
+            #expect(try await run(words, "1").text.contains(#""start":823080600"#))
+            #expect(try await run(words, "0").text.contains(#""start":"2027-01-31T09:30:00Z""#))
+            #expect(try await run(words, "maybe").code == 2)
+        }
+        #expect(try await run("show day friday", "1").text.matches(of: /823507200/).count == 2)
+    }
 
     @Test
     func commands() async throws {

@@ -138,6 +138,15 @@ package enum Console {
 
     package static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
+    /// Reads the value of a variable that is a switch.
+    package static func isOn(_ text: String, variable: String) throws(Failure) -> Bool {
+        switch text {
+        case "1", "true", "yes": true
+        case "0", "false", "no": false
+        default: throw Failure(.usage, "\(variable)=\(text): write 1 or 0")
+        }
+    }
+
     /// The value of an environment variable without surrounding white space and quotes; nil if nothing is left.
     ///
     /// Environment files are written by hand, on Windows, or for a shell, so values may come with spaces, `\r` or

@@ -18,12 +18,7 @@ package struct SettingValues {
             throw Failure(.usage, "\(flag) is missing; add it, or set \(variable)")
         }
         guard let text else { return nil }
-        if setting.value.name == nil, !["1", "true", "yes"].contains(text) {
-            guard ["0", "false", "no"].contains(text) else {
-                throw Failure(.usage, "\(variable)=\(text): write 1 or 0")
-            }
-            return nil
-        }
+        if setting.value.name == nil, try !Console.isOn(text, variable: variable) { return nil }
         return Setting.Given(text: text, flag: flag, source: flags[flag] == nil ? variable : flag)
     }
 
@@ -35,7 +30,8 @@ package struct SettingValues {
     ) -> [String] {
         let prefix = "RAFT_"
         let known = SettingTable.settings(of: kind).map { String($0.variable.dropFirst(prefix.count)) }.sorted()
-        return variables.filter { $0.hasPrefix(prefix) && $0 != "RAFT_CONTEXT" }.sorted().compactMap { variable in
+        let ofClients = ["RAFT_CONTEXT", "RAFT_CODED_JSON"]
+        return variables.filter { $0.hasPrefix(prefix) && !ofClients.contains($0) }.sorted().compactMap { variable in
             let name = String(variable.dropFirst(prefix.count))
             let words = name.split(separator: "_")
             let isOfKubernetes = words.contains("PORT") || words.suffix(2) == ["SERVICE", "HOST"]
