@@ -3,7 +3,7 @@ internal import RaftClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 
-/// A client that changes and reads keys, one call after another.
+/// A client that changes and reads keys, mostly with one call after another.
 final class Caller: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the simulation's scheduler.
     private let number: Int
@@ -47,7 +47,8 @@ final class Caller: @unchecked Sendable {
 
     private func call() async {
         switch pick(100) {
-        case 0..<18: await put()
+        case 0..<4: await writeMany()
+        case 4..<18: await put()
         case 18..<24: await delete()
         case 24..<32: await swap()
         case 32..<58: await transact()
@@ -92,6 +93,14 @@ final class Caller: @unchecked Sendable {
             try await client.put(key, value)
         } _: {
             $1 == .done(revision: $0.revision, previous: $0.previousRevision)
+        }
+    }
+
+    /// So many writes at once leave in batches.
+    private func writeMany() async {
+        let swaps = pick(3) == 0
+        await withDiscardingTaskGroup { tasks in
+            for _ in 0..<(6 + pick(4)) { tasks.addTask { if swaps { await self.swap() } else { await self.put() } } }
         }
     }
 

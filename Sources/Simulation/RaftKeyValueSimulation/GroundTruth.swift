@@ -18,6 +18,7 @@ final class GroundTruth: @unchecked Sendable {
     private var denied: Set<KeyValueCommand> = []
     /// The highest revision that a completed write or linearizable read has shown.
     private(set) var acknowledged: UInt64 = 0
+    private var sessions = ReferenceSessions()
     var leases = LeaseGroundTruth()
     /// The term of the last command.
     private(set) var term: Term = 0
@@ -44,11 +45,12 @@ final class GroundTruth: @unchecked Sendable {
             guard let (entry, appendedAt) = entries[id] else {
                 return fail("I5", "entry \(id) is committed, but no node has made it durable")
             }
-            guard entry.kind == .command else {
+            guard let payload = sessions.command(in: entry) else {
+                if entry.kind == .sessionCommand { tally.met(.writeRepeatedInSession) }
                 store.pass(index)
                 continue
             }
-            guard var command = try? KeyValueCommand(decoding: entry.payload[...]) else {
+            guard var command = try? KeyValueCommand(decoding: payload) else {
                 return fail("I5", "entry \(id) is committed, but cannot be decoded as a key-value command")
             }
             if case .transaction(var transaction) = command {

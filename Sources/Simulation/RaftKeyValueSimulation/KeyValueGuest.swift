@@ -119,7 +119,9 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
         options.timeout = .seconds(2)
         options.spreadsReads = runState.profile.spreadsReads
         options.forwardsWrites = runState.profile.forwardsWrites
-        options.tracer = SomeCalls(seed: UInt64(number))
+        options.usesSessions = random.next() % 3 == 0
+        // A client with a tracer sends no batches.
+        if random.next() % 2 == 0 { options.tracer = SomeCalls(seed: UInt64(number)) }
         options.watchReportBytes = min(runState.profile.windowBytes / 2, options.watchReportBytes)
         let port = ClientPort(runState.network, client: number - 1)
         let jitter = Jitter(random.next())

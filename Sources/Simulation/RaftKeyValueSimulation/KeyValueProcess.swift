@@ -93,6 +93,11 @@ final class KeyValueProcess: @unchecked Sendable {
             seed: parts.seed, now: { loop.now }, onEnd: { [groundTruth] span in Self.count(span, groundTruth.tally) })
         var configuration = parts.configuration
         configuration.tracer = spans
+        // See `ReferenceSessions`. Other profiles test narrow limits.
+        let usual = Configuration(id: id)
+        configuration.sessionTimeout = usual.sessionTimeout
+        configuration.maximumSessions = usual.maximumSessions
+        configuration.maximumSessionReplies = usual.maximumSessionReplies
         configuration.applicationVersion = KeyValueCommand.newestVersion
         // `nonisolated(unsafe)` is safe here, because only one thread uses the state machine.
         nonisolated(unsafe) let given = machine.value

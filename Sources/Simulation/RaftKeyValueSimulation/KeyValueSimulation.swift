@@ -48,7 +48,7 @@ package final class KeyValueTally: @unchecked Sendable {
             changeWithPrevious
         case historyCompacted
         case stateKept, stateRebuilt, stateReplaced, witnessRestored
-        case connectionBroken
+        case connectionBroken, writesBatched, writeRepeatedInSession
         case getLinearizable, getByLease, getLocal, getAtLeast, readOfRange, transactionOfReads, leasesListed,
             readOfPast, pastCompacted
         case swapDone, swapFailed, rangeDeleted, putWithPrevious, revokeAnswered

@@ -4,7 +4,7 @@ internal import RaftSimulation
 internal import RaftTransport
 
 /// A connection between a client and one process of a node.
-final class SimulatedChannel: Channel, @unchecked Sendable {
+final class SimulatedChannel: Channel, DirectChannel, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the simulation's scheduler.
     let client: Int
     let host: KeyValueProcess
@@ -53,25 +53,45 @@ final class SimulatedChannel: Channel, @unchecked Sendable {
     }
 
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
-        guard isOpen else { throw RPCStatus(.unavailable, "the connection is closed", wasSent: false) }
-        callCount += 1
-        let number = callCount
-        defer { calls.removeAll { $0.number == number } }
-        let result: Result<[UInt8], RPCStatus> = await network.wait { [self] done in
-            calls.append((number, network.now, { done(.failure($0)) }))
-            network.later(timeout.nanoseconds) {
-                done(.failure(RPCStatus(.deadlineExceeded, "no answer within \(timeout)")))
-            }
-            send { [self] in
-                running.service.call(method, request, timeout: timeout) { [self] answer in
-                    let told = Lying.answer(answer, to: method, request, network.lie, last: &lastRead)
-                    sendBack { done(told) }
-                }
-            }
+        let result: Result<[UInt8], RPCStatus> = await network.wait { done in
+            call(method, request, timeout: timeout, endsInDoubt: false, completion: done)
         } cancelled: {
             .failure(RPCStatus(.cancelled, "the simulation has ended"))
         }
         return try result.get()
+    }
+
+    var direct: (any DirectChannel)? { self }
+    func inNextTurn(_ work: @escaping @Sendable () -> Void) { run(within: .microseconds(100), work) }
+    func run(within time: Duration, _ work: @escaping @Sendable () -> Void) { network.later(time.nanoseconds, work) }
+
+    func call(
+        _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
+        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    ) {
+        guard isOpen else {
+            return inNextTurn {
+                completion(.failure(RPCStatus(.unavailable, "the connection is closed", wasSent: false)))
+            }
+        }
+        callCount += 1
+        let done = { @Sendable [self, number = callCount] (result: Result<[UInt8], RPCStatus>) in
+            guard let position = calls.firstIndex(where: { $0.number == number }) else { return }
+            calls.remove(at: position)
+            // Sending can break the connection, and a real one never completes a call from within it.
+            network.later(0) { completion(result) }
+        }
+        calls.append((callCount, network.now, { done(.failure($0)) }))
+        network.later(timeout.nanoseconds) {
+            done(.failure(RPCStatus(.deadlineExceeded, "no answer within \(timeout)")))
+        }
+        send { [self] in
+            if method.id == ClientMethods.writeBatch.id { network.groundTruth.tally.met(.writesBatched) }
+            running.service.call(method, request, timeout: timeout) { [self] answer in
+                let told = Lying.answer(answer, to: method, request, network.lie, last: &lastRead)
+                sendBack { done(told) }
+            }
+        }
     }
 
     func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {

@@ -74,7 +74,9 @@ package final class CallRouter: Sendable {
                 }
             }
         }
-        sessions = options.usesSessions ? ClientSessions(maximumOpen: ClientSession.capacity, random: random) : nil
+        sessions =
+            options.usesSessions
+            ? ClientSessions(maximumOpen: ClientSession.capacity, on: executor, random: random) : nil
     }
 
     package static func check(endpoints: [String]) throws(RaftError) {
@@ -88,7 +90,7 @@ package final class CallRouter: Sendable {
         await closeSessionsOfGroups()
         hasClosed.withLock { $0 = true }
         await pool.close()
-        for group in (groups.withLock { $0.take() } ?? [:]).values { await group.pool.close() }
+        for group in (groups.withLock { $0.take() } ?? [:]).valuesByKey { await group.pool.close() }
     }
 
     package var isClosed: Bool { hasClosed.withLock { $0 } }

@@ -10,9 +10,12 @@ final class ClientSessions: Sendable {
     /// The maximum number of pending calls in one session, well below the number of replies that a cluster keeps.
     private let maximumOpen: Int
     private let random: @Sendable () -> Double
+    private let executor: (any TaskExecutor)?
 
-    init(maximumOpen: Int, random: @escaping @Sendable () -> Double) {
-        (self.maximumOpen, self.random) = (maximumOpen, random)
+    init(maximumOpen: Int, on executor: (any TaskExecutor)? = nil, random: @escaping @Sendable () -> Double) {
+        self.maximumOpen = maximumOpen
+        self.executor = executor
+        self.random = random
     }
 
     private enum Found {
@@ -33,7 +36,7 @@ final class ClientSessions: Sendable {
                     return .request(held.sessions[at].next())
                 }
                 if let attempt = held.registration { return .registering(attempt) }
-                let attempt = SharedAttempt<Result<SessionID, RaftClientError>>()
+                let attempt = SharedAttempt<Result<SessionID, RaftClientError>>(on: executor)
                 attempt.begin { [self] in
                     let result = await register()
                     state.withLock { state in
