@@ -8,7 +8,7 @@ struct EffectThreadsTests {
     @Test("Effects that block more threads than Swift has delay no other queue")
     func blocking() async throws {
         let count = ProcessInfo.processInfo.activeProcessorCount + 2
-        let (table, door) = (EffectThreadTable(threadCount: count), DispatchSemaphore(value: 0))
+        let (table, door) = (EffectThreadTable { EffectThreads(maximumCount: count) }, DispatchSemaphore(value: 0))
         let (arrivals, arrive) = AsyncStream.makeStream(of: Void.self)
         let block: @Sendable () -> Void = {
             arrive.yield()

@@ -5,9 +5,12 @@ package struct ReleaseFile {
     private static let title = Array("RAFTREL1".utf8)
 
     package let path: String
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any FileSystem
 
-    package init(in directory: String) { path = withoutTrailingSlashes(directory) + "/release" }
+    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+        path = withoutTrailingSlashes(directory) + "/release"
+        self.fileSystem = fileSystem
+    }
 
     /// Returns nil if there is no file.
     package func read() throws(RaftError) -> [UInt8]? {

@@ -4,10 +4,13 @@ package import Raft
 /// again, because the successor may be out of reach then.
 package struct SupersededMark: Sendable {
     private let directory: String
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any FileSystem
     private var path: String { directory + "/superseded" }
 
-    package init(in directory: String) { self.directory = withoutTrailingSlashes(directory) }
+    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+        self.directory = withoutTrailingSlashes(directory)
+        self.fileSystem = fileSystem
+    }
 
     /// - Throws: `.wrongDirectory` if the mark is there.
     package func check() throws(RaftError) {

@@ -3,11 +3,14 @@ package import Raft
 /// The file `applied` of a host: a ``ReplayMarkFile`` for each replica, behind its length.
 package final class SharedReplayMarks: Sendable {
     private let path: String
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any FileSystem
     private let state = Locked((marks: [Incarnation: [UInt8]](), isChanged: false))
     private let writing = CriticalSection()
 
-    package init(in directory: String) { path = withoutTrailingSlashes(directory) + "/applied" }
+    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+        path = withoutTrailingSlashes(directory) + "/applied"
+        self.fileSystem = fileSystem
+    }
 
     /// Reads the file. After an error, the marks before the damage are known.
     package func load() throws {

@@ -5,17 +5,26 @@ package struct EffectRunner: Sendable {
     private let maximumConcurrent: Int
     private let timeout: Duration
     private let threads: EffectThreadTable
+    private let executor: (any TaskExecutor)?
+    private let sleep: @Sendable (Duration) async throws -> Void
     private let queue = AsyncStream.makeStream(of: (@Sendable () async -> Void).self)
 
-    /// - Parameter maximumConcurrent: for each node.
-    package init(maximumConcurrent: Int, timeout: Duration) throws(RaftError) {
+    /// - Parameters:
+    ///   - maximumConcurrent: for each node.
+    ///   - executor: runs all tasks and effects, as in the simulator; nil to give each queue threads of its own.
+    package init(
+        maximumConcurrent: Int, timeout: Duration, executor: (any TaskExecutor)? = nil,
+        sleep: @escaping @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
+    ) throws(RaftError) {
         guard maximumConcurrent > 0, timeout > .zero else {
             throw RaftError(
                 .invalidConfiguration,
                 "maximumConcurrent is \(maximumConcurrent) and timeout \(timeout); both must be above zero")
         }
         (self.maximumConcurrent, self.timeout) = (maximumConcurrent, timeout)
-        threads = EffectThreadTable(threadCount: min(maximumConcurrent, 16))
+        self.executor = executor
+        self.sleep = sleep
+        threads = EffectThreadTable { executor ?? EffectThreads(maximumCount: min(maximumConcurrent, 16)) }
     }
 
     package func performer<Machine: Application>(
@@ -50,7 +59,7 @@ package struct EffectRunner: Sendable {
     package func run(during body: () async -> Void) async {
         let (ends, end) = AsyncStream.makeStream(of: Void.self)
         // Not a child task: an attempt that ignores its cancellation would keep the program from ending.
-        let worker = Task {
+        let worker = Task(executorPreference: executor) {
             await withDiscardingTaskGroup { group in
                 for await attempt in queue.stream { group.addTask { await attempt() } }
             }
@@ -61,18 +70,18 @@ package struct EffectRunner: Sendable {
         worker.cancel()
         await wait(for: ends, atMost: DutyRules.grace)
     }
-}
 
-/// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.
-private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
-    await Task {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { for await _ in stream {} }
-            group.addTask { try? await Task.sleep(for: limit) }
-            await group.next()
-            group.cancelAll()
-        }
-    }.value
+    /// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.
+    private func wait(for stream: AsyncStream<Void>, atMost limit: Duration) async {
+        await Task(executorPreference: executor) {
+            await withTaskGroup(of: Void.self) { group in
+                group.addTask { for await _ in stream {} }
+                group.addTask { try? await sleep(limit) }
+                await group.next()
+                group.cancelAll()
+            }
+        }.value
+    }
 }
 
 /// The description of a program's error is its code, too, so it is taken where a trap has a name.

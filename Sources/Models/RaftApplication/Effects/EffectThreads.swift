@@ -34,14 +34,14 @@ final class EffectThreads: TaskExecutor {
 
 /// The ``EffectThreads`` of the queues that have running effects.
 final class EffectThreadTable: Sendable {
-    private let threadCount: Int
-    private let queues = Locked<[String: (threads: EffectThreads, userCount: Int)]>([:])
+    private let makeThreads: @Sendable () -> any TaskExecutor
+    private let queues = Locked<[String: (threads: any TaskExecutor, userCount: Int)]>([:])
 
-    init(threadCount: Int) { self.threadCount = threadCount }
+    init(makeThreads: @escaping @Sendable () -> any TaskExecutor) { self.makeThreads = makeThreads }
 
     func run(in queue: String, _ body: @escaping @Sendable () async throws -> Void) async throws {
         let threads = queues.withLock { queues in
-            let (threads, count) = queues[queue] ?? (EffectThreads(maximumCount: threadCount), 0)
+            let (threads, count) = queues[queue] ?? (makeThreads(), 0)
             queues[queue] = (threads, count + 1)
             return threads
         }

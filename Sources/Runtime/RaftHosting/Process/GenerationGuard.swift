@@ -4,14 +4,16 @@ internal import RaftStorage
 /// Keeps a process from serving a generation that was superseded, and from beginning a new one by accident.
 package struct GenerationGuard: Sendable {
     private let settings: ProcessSettings
+    private var fileSystem: any FileSystem { settings.system.fileSystem }
 
     package init(_ settings: ProcessSettings) { self.settings = settings }
 
     /// Call it before the directory is opened. ``NodeStart`` judges the empty directory of a single node.
     func checkStart() throws(RaftError) {
         let (path, id) = (settings.directory, settings.node.id)
-        try SupersededMark(in: path).check()
-        guard settings.kind == .host, settings.origin != .join, case .empty? = try? DataDirectory.contents(of: path)
+        try SupersededMark(in: path, fileSystem: fileSystem).check()
+        guard settings.kind == .host, settings.origin != .join,
+            case .empty? = try? DataDirectory.contents(of: path, fileSystem: fileSystem)
         else {
             return
         }
@@ -36,7 +38,8 @@ package struct GenerationGuard: Sendable {
     }
 
     private var started: StartedMark {
-        StartedMark(beside: settings.directory, cluster: settings.node.cluster, node: settings.node.id)
+        StartedMark(
+            beside: settings.directory, cluster: settings.node.cluster, node: settings.node.id, fileSystem: fileSystem)
     }
 
     /// Records beside the directory that it has had data.
@@ -44,6 +47,6 @@ package struct GenerationGuard: Sendable {
 
     /// Records that a later generation has replaced this one, and returns the error with which the process stops.
     package func superseded(by successor: NodeID) -> RaftError {
-        SupersededMark(in: settings.directory).leave(successor: successor)
+        SupersededMark(in: settings.directory, fileSystem: fileSystem).leave(successor: successor)
     }
 }

@@ -16,6 +16,7 @@ package struct ProcessSettings: Sendable {
     package var tls = TLSFiles(certificate: "", key: "", ca: "")
     package var peerListener: PeerListener?
     package var limits = TransportLimits()
+    package var system = ProcessSystem()
 
     /// What to do if the directory is empty.
     package var origin = NodeStart.Origin.refuse
@@ -53,6 +54,14 @@ package struct ProcessSettings: Sendable {
     package mutating func adopt(_ options: some ServingOptions) {
         (metrics, health, audit, backup) = (options.metrics, options.health, options.audit, options.backup)
         (peerListener, limits) = (options.peerListener, options.limits)
+    }
+
+    /// Checks the generation, and then lets `prepare` look at the directory before it is opened.
+    package func beginStart(_ prepare: (inout NodeStart) throws(RaftError) -> Void) throws(RaftError) -> NodeStart {
+        try GenerationGuard(self).checkStart()
+        var start = NodeStart(node, in: directory, kind == .host ? .join : origin, members: members, by: kind)
+        try prepare(&start)
+        return start
     }
 
     /// Reads the certificates, and checks that they are those of this node in this cluster.

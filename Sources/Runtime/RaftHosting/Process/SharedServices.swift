@@ -39,7 +39,7 @@ package final class SharedServices: Sendable {
     let revocations: KeptRevocations
     let activity = NodeActivity()
     package let logger: Logger
-    let traps = Locked<TrapLedger?>(nil)
+    package let traps = Locked<TrapLedger?>(nil)
     let backups = Locked<BackupMaker?>(nil)
     private let tasks = Locked<[RepeatedTask]>([])
 
@@ -54,11 +54,7 @@ package final class SharedServices: Sendable {
         _ body: (SharedServices, NodeStart) throws(RaftError) -> Owner
     ) async throws(RaftError) -> Owner {
         let tls = try settings.loadCertificates(logger)
-        try GenerationGuard(settings).checkStart()
-        var start = NodeStart(
-            settings.node, in: settings.directory, settings.kind == .host ? .join : settings.origin,
-            members: settings.members, by: settings.kind)
-        try prepare(&start)
+        let start = try settings.beginStart(prepare)
         let shared = try await SharedServices(settings, start, tls, clientLoops, logger)
         do throws(RaftError) { return try body(shared, start) } catch {
             await shared.close()

@@ -1,0 +1,23 @@
+internal import Raft
+package import RaftStorage
+internal import RaftTransport
+
+/// What a process reads from its operating system. The simulator supplies its own.
+package struct ProcessSystem: Sendable {
+    package var fileSystem: any FileSystem = POSIXFileSystem()
+    /// Tells programs of one version apart. Empty if it is not known.
+    package var build = Release.build ?? ""
+    /// The time since 1970.
+    package var wallClock: @Sendable () -> Duration = { .nanoseconds(UTC.nanoseconds) }
+    package var randomNumber: @Sendable () -> UInt64 = { .random(in: .min ... .max) }
+    /// See ``ProcessMemory``.
+    package var residentBytes: @Sendable () -> Int? = { ProcessMemory.residentBytes }
+    package var memoryLimit: @Sendable () -> Int? = { ProcessMemory.systemLimit }
+    package var trimMemory: @Sendable () -> Void = { ProcessMemory.trim() }
+
+    package init() {}
+}
+
+extension ProcessSystem: RandomNumberGenerator {
+    package func next() -> UInt64 { randomNumber() }
+}
