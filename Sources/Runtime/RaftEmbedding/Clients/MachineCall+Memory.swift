@@ -28,12 +28,14 @@ extension MachineCall {
 }
 
 extension MemoryPressure.Shortage {
-    fileprivate func refusal(of demand: MessageDemand) -> RPCStatus? {
-        guard demand == .creation || (demand == .change && isExhausted) else { return nil }
-        let reason =
-            isExhausted
+    var reason: String {
+        isExhausted
             ? "host \(host) has nearly used up its memory, so the group takes no messages; add memory"
             : "host \(host) is near its memory limit, so the group creates no actors or idempotency keys; add memory or hosts, or remove actors"
+    }
+
+    fileprivate func refusal(of demand: MessageDemand) -> RPCStatus? {
+        guard demand == .creation || (demand == .change && isExhausted) else { return nil }
         return RPCStatus(refusing: reason, code: RaftClientError.Reason.noMemory.description)
     }
 }

@@ -34,6 +34,9 @@ extension GroupList {
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
             }
+            if replica.problem == nil, replica.leader == host.id {
+                replica.problem = host.memoryPressure.shortage(among: replica.voters + replica.learners)?.reason
+            }
             if let traps = node?.traps { replica.add(traps) }
             if host.template.environment.traps?.keepsFromStarting(group: name) == true { replica.isTrapped = true }
             replica.problem = replica.problem?.cut(toBytes: 300)
