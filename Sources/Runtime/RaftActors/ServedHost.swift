@@ -51,7 +51,9 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
                 }
             }
             defer { tasks.cancelAll() }
-            try await withActorHost(Program.self, settings, plan.host, logger: logger, observer: observer) { host in
+            try await withActorHost(
+                Program.self, settings, plan.host, on: TLSPlatform(), logger: logger, observer: observer
+            ) { host in
                 logger.notice("host \(node.id) of cluster \(node.cluster) listens on \(settings.listen)")
                 do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
                 do { try await Self.serve(host, until: untilStop, hangUps: hangUps, logger) } catch is Stop {}

@@ -80,14 +80,13 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
 
     // MARK: Start and stop
 
-    /// Call it before ``tryProgram(_:)``; it blocks.
+    /// Call it before ``storedReplicas(_:)``; it blocks.
     package func loadSkippedEntries() throws(RaftError) { try factory.loadSkippedEntries() }
 
-    /// Replays the replicas for which `check` returns one. Call it before the start; it blocks.
-    package func tryProgram(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) { try factory.tryProgram(check) }
-
-    /// Runs a `Rehearsal` of the replicas for which `check` returns one. Call it before the start; it blocks.
-    package func rehearse(_ check: (Incarnation) -> ReplayCheck?) throws(RaftError) { try factory.rehearse(check) }
+    /// The replicas on which a new program is tried. Use them before the start.
+    package func storedReplicas(_ check: (Incarnation) -> ReplayCheck) -> [StoredReplica<Machine>] {
+        factory.storedReplicas(check)
+    }
 
     /// Starts all replicas. One that cannot start stays stopped, and does not hold up the others.
     package func start(_ hooks: HostHooks<Machine> = HostHooks(), _ done: @escaping @Sendable () -> Void) {

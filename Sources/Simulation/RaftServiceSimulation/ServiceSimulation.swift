@@ -26,7 +26,7 @@ package struct ServiceSimulation {
                 try world.placement.awaitOrder()
                 world.say("episode: \(episode)")
                 world.load = .usual
-                world.mishaps = world.pick([0, 3, 10])
+                world.calls.mishaps = world.pick([0, 3, 10])
                 try episode.init(world: world).run()
                 try Audit(world: world).run()
             }

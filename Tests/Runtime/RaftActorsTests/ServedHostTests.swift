@@ -148,7 +148,9 @@ struct ServedHostTests {
         let line = layout.serveArguments(1, data: directory.file("data")).dropFirst().joined(separator: " ")
         let plan = try plan("\(line) \(more)")
         let error = await #expect(throws: RaftError.self) {
-            try await withActorHost(Empty.self, plan.process, plan.host, logger: Logger(label: "test")) { _ in }
+            try await withActorHost(
+                Empty.self, plan.process, plan.host, on: TLSPlatform(), logger: Logger(label: "test")
+            ) { _ in }
         }
         #expect(error?.message.contains(text) == true, "\(error?.message ?? "")")
     }

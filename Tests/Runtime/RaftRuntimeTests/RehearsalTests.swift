@@ -6,16 +6,19 @@ import Testing
 
 private protocol TillRelease: Sendable {
     static var fee: Int { get }
+    static var tip: Int? { get }
     static var bonus: (@Sendable () -> Int)? { get }
 }
 
 extension TillRelease {
     static var fee: Int { 2 }
+    static var tip: Int? { nil }
     static var bonus: (@Sendable () -> Int)? { nil }
 }
 
 private enum Original: TillRelease {}
 private enum PlainFix: TillRelease { static let fee = 1 }
+private enum WithTip: TillRelease { static let tip: Int? = 20 }
 private enum FixedBonus: TillRelease { static let bonus: (@Sendable () -> Int)? = { 100 } }
 private enum RandomBonus: TillRelease { static let bonus: (@Sendable () -> Int)? = { .random(in: 0..<1 << 60) } }
 
@@ -26,6 +29,7 @@ private struct Till<Release: TillRelease>: Application, Codable {
     }
 
     var total = 0
+    var tip = Release.tip
 
     mutating func apply(_ command: Counter.Add, in context: inout ApplicationContext<Self>) -> Int {
         total += command.amount - Release.fee
@@ -68,6 +72,22 @@ struct RehearsalTests {
         #expect(error?.message.contains("differs in: total") == true)
         let total = try await pay(PlainFix.self, version: 2, accepts: true)
         #expect(try await pay(PlainFix.self, version: 3) == total + 9)
+    }
+
+    @Test("A trial on the data refuses a changed initial state with the words of the start")
+    func trial() async throws {
+        func replay(accepts: Bool) throws -> [String] {
+            let configure: (inout Configuration) -> Void = {
+                $0.applicationVersion = 2
+                $0.acceptsChangedReplay = accepts
+            }
+            return try replayRaftDirectory(lab.data(1), configure: configure) { Till<WithTip>() }.warnings
+        }
+        try await pay(Original.self, version: 1)
+        let offline = #expect(throws: RaftError.self) { try replay(accepts: false) }
+        #expect(try replay(accepts: true).contains { $0.contains("begins with tip") })
+        let error = await #expect(throws: RaftError.self) { try await pay(WithTip.self, version: 2) }
+        #expect(offline == error)
     }
 
     @Test("A build that has trapped here before does not replay the entries of another")

@@ -100,7 +100,7 @@ struct RelayTests {
         options.timeout = patience
         options.usesSessions = true
         let client = ClusterClient<ActorGroup<Service>> { [options] in
-            CallRouter(endpoint: connector.address, connector: connector, options: options)
+            CallRouter(endpoints: [connector.address], connector: connector, options: options, on: ClientRuntime())
         }
         for (index, name) in try GroupLayout(of: Service.self).names.enumerated() {
             let ids = (1...99).flatMap { ["open\($0)", "closed\($0)"] }

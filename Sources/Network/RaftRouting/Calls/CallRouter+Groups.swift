@@ -5,10 +5,12 @@ internal import RaftTransport
 
 extension CallRouter {
     /// For a program that reaches the hosts in its own way.
-    package convenience init(endpoint: String, connector: any Connector, options: RaftClientOptions) {
+    package convenience init(
+        endpoints: [String], connector: any Connector, options: RaftClientOptions, on runtime: ClientRuntime
+    ) {
         self.init(
-            endpoints: [endpoint], connector: connector, options: options, clock: SystemClock(),
-            random: { .random(in: 0..<1) })
+            endpoints: endpoints, connector: connector, options: options, clock: runtime.clock, random: runtime.random,
+            executor: runtime.executor)
     }
 
     /// Returns the router for a group; this one for nil, or if it is closed and so fails every call.
@@ -34,7 +36,7 @@ extension CallRouter {
     }
 
     func closeSessionsOfGroups() async {
-        let used = (groups.withLock { $0 } ?? [:]).values.filter { $0.sessions?.all.isEmpty == false }
+        let used = (groups.withLock { $0 } ?? [:]).valuesByKey.filter { $0.sessions?.all.isEmpty == false }
         guard !used.isEmpty else { return }
         await withDiscardingTaskGroup { tasks in
             for group in used { tasks.addTask { await group.closeSessions() } }

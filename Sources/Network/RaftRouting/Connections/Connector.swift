@@ -112,6 +112,17 @@ package protocol ClientClock: Sendable {
     func waitOut(_ duration: Duration) async throws
 }
 
+/// The time, the random numbers and the threads of a client. The simulator supplies its own.
+package struct ClientRuntime: Sendable {
+    package var clock: any ClientClock = SystemClock()
+    /// From 0 up to 1.
+    package var random: @Sendable () -> Double = { .random(in: 0..<1) }
+    /// Nil for the default executor.
+    package var executor: (any TaskExecutor)?
+
+    package init() {}
+}
+
 struct SystemClock: ClientClock {
     private let start = ContinuousClock.now
     var now: Duration { ContinuousClock.now - start }

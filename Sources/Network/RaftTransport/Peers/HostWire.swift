@@ -105,15 +105,6 @@ package final class HostWire: Sendable {
     }
 
     /// Opens a connection for unary methods, on another thread than the wire's.
-    package func connect(to host: NodeID, at address: String, timeout: Duration) async throws(RPCStatus)
-        -> RPCConnection
-    {
-        let result: Result<RPCConnection, RPCStatus> = await withCheckedContinuation { reply in
-            connect(to: host, at: address, timeout: timeout) { reply.resume(returning: $0) }
-        }
-        return try result.get()
-    }
-
     package func connect(
         to host: NodeID, at address: String, timeout: Duration,
         done: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void

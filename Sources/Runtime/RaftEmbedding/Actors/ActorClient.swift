@@ -33,6 +33,14 @@ public final class ActorClient<Service: ActorService>: Sendable {
         }
     }
 
+    /// For a program that reaches the hosts in its own way, as the simulator does.
+    package init(connect: @escaping @Sendable () -> CallRouter) throws(RaftError) {
+        let layout = try GroupLayout(of: Service.self)
+        hosts = ClusterClient(connect: connect)
+        groups = layout.names.map(hosts.group)
+        inspector = ActorInspector(layout) { connect() }
+    }
+
     /// Returns a reference to an actor, which need not exist yet.
     public func actor<Target>(_ type: Target.Type, _ id: String) -> ActorReference<Service, Target> {
         groups[Service.groupIndex(of: type.kind, id)].actor(type, id)

@@ -72,10 +72,10 @@ public final class ActorHost<Service: ActorService>: Sendable {
     }
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
-    func deliverMessages() async {
+    func deliverMessages(seed: UInt64) async {
         let network = RoutedDeliveryNetwork()
         application.setTransport(
-            BatchRouter(on: application.raft.host, groups: names, network, seed: .random(in: .min ... .max)))
+            BatchRouter(on: application.raft.host, groups: names, network, seed: seed))
         await network.run(with: groups.map(\.router))
     }
 

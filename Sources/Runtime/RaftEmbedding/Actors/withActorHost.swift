@@ -32,11 +32,12 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
     }
     if bootstrap { settings.origin = .bootstrap }
     (settings.maximumEffectCount, settings.effectTimeout) = (maximumConcurrentEffects, effectTimeout)
-    return try await withActorHost(service, settings, options.configuration, logger: logger, body)
+    return try await withActorHost(service, settings, options.configuration, on: TLSPlatform(), logger: logger, body)
 }
 
 package func withActorHost<Service: ActorService, Value: Sendable>(
-    _ service: Service.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
+    _ service: Service.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration,
+    on platform: some HostPlatform<ApplicationNode<ActorGroup<Service>>>, logger: Logger,
     observer: @escaping @Sendable (_ group: String) -> (any ActorObserver)? = { _ in nil },
     _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
@@ -45,7 +46,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
     return try await withApplicationHost(
-        settings, configuration, clients, logger, httpCalls: JSONCallTable(service, groups: layout.names),
+        settings, configuration, on: platform, clients, logger, httpCalls: JSONCallTable(service, groups: layout.names),
         application: { name in
             if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
             return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))
@@ -63,7 +64,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
                     return .none
                 }
                 group.addTask {
-                    await host.deliverMessages()
+                    await host.deliverMessages(seed: settings.system.randomNumber())
                     return .none
                 }
                 defer { group.cancelAll() }

@@ -15,6 +15,16 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         /// Begins a span for each command and each `read`; nil for none. Nodes with a tracer continue the trace.
         public var tracer: (any CallTracer)?
         public init() {}
+
+        package var ofRouter: RaftClientOptions {
+            var all = RaftClientOptions()
+            all.timeout = timeout
+            all.usesSessions = usesSessions
+            all.spreadsReads = spreadsReads
+            all.reloadsCertificates = true
+            all.keepsAttemptsOpen = true
+            return all
+        }
     }
 
     let client: CallRouter
@@ -38,13 +48,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     }
 
     convenience init(checked endpoints: [String], tls: TLSContext, options: Options) {
-        var all = RaftClientOptions()
-        (all.timeout, all.usesSessions, all.spreadsReads) = (
-            options.timeout, options.usesSessions, options.spreadsReads
-        )
-        all.reloadsCertificates = true
-        all.keepsAttemptsOpen = true
-        self.init(tracer: options.tracer) { [all] in CallRouter(endpoints: endpoints, tls: tls, options: all) }
+        self.init(tracer: options.tracer) { CallRouter(endpoints: endpoints, tls: tls, options: options.ofRouter) }
     }
 
     init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {

@@ -7,7 +7,7 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
 
     /// - Parameter makeNode: called once, with the completed configuration.
     static func make(
-        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        _ configuration: Configuration, on loop: any Loop, _ system: ProcessSystem, logger: Logger,
         makeNode: (Configuration) throws(RaftError) -> RaftNode<Replicated>
     ) throws(RaftError) -> Self
 
@@ -51,7 +51,7 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
 
 extension RaftNode: ServingNode {
     package static func make(
-        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        _ configuration: Configuration, on loop: any Loop, _ system: ProcessSystem, logger: Logger,
         makeNode: (Configuration) throws(RaftError) -> RaftNode<Machine>
     ) throws(RaftError) -> RaftNode { try makeNode(configuration) }
 
@@ -85,11 +85,11 @@ extension RaftNode: ServingNode {
 
 extension ApplicationNode: ServingNode {
     package static func make(
-        _ configuration: Configuration, on loop: any Loop, logger: Logger,
+        _ configuration: Configuration, on loop: any Loop, _ system: ProcessSystem, logger: Logger,
         makeNode: (Configuration) throws(RaftError) -> RaftNode<HostedApplication<Machine>>
     ) throws(RaftError) -> ApplicationNode {
         try ApplicationNode(
-            configuration, on: loop, wallClock: { LeaderTime(sinceEpoch: .nanoseconds(UTC.nanoseconds)) },
+            configuration, on: loop, wallClock: { LeaderTime(sinceEpoch: system.wallClock()) },
             logger: logger, makeNode: makeNode)
     }
 

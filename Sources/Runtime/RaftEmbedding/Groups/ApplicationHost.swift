@@ -24,7 +24,7 @@ public final class ApplicationHost<Machine: Application>: Sendable {
 
     func setTransport(_ new: any BatchTransport) {
         transport.withLock { $0 = new }
-        for node in replicas.all.values { node.setTransport(new) }
+        for node in replicas.all.valuesByKey { node.setTransport(new) }
     }
 
     /// The id of this host, which is that of its node in every group.
@@ -56,7 +56,11 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
         _ perform: @escaping @Sendable (_ group: String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) async throws(RaftError) {
-        let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout)
+        let router = raft.client.client
+        let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout, executor: router.executor)
+        {
+            [clock = router.clock] in try await clock.waitOut($0)
+        }
         guard set(Effects(runner: runner, perform: perform)) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this host; call it once")
         }
@@ -69,7 +73,7 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         effects.withLock { effects in
             guard new == nil || effects == nil else { return false }
             effects = new
-            for (name, node) in replicas.all { Self.give(new, to: node, of: name) }
+            for (name, node) in replicas.all.sorted(by: { $0.key < $1.key }) { Self.give(new, to: node, of: name) }
             return true
         }
     }

@@ -5,13 +5,13 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
     private let replicas: LocalReplicas<Node>
     private let forClients, forHosts: MachineService<Node.Served>
     private let searches: GroupSearches<Node.Replicated>
-    private let calls: any HostCalls
+    private let calls: HostCalls
     /// Relays waits for a change, which could otherwise use up the calls that one connection may have in flight.
-    private let waits: any HostCalls
+    private let waits: HostCalls
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        calls: any HostCalls, waits: any HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil,
+        calls: HostCalls, waits: HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil,
         monitor: CallMonitor? = nil
     ) {
         self.host = host

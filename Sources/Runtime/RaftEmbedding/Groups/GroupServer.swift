@@ -1,30 +1,33 @@
 internal import RaftStorage
 
-/// A ``GroupHost`` on ``SharedServices``, with the threads and the connections that its groups share.
-final class GroupServer<Node: ServingNode>: Sendable {
-    typealias Machine = Node.Replicated
+/// The assembly of a host: a ``GroupHost``, its safeguards, and its services for clients and other hosts.
+///
+/// It has no socket, thread or clock of its own. A ``HostPlatform`` supplies those, so the simulator runs it unchanged.
+package final class GroupServer<Node: ServingNode>: Sendable {
+    package typealias Machine = Node.Replicated
 
-    let host: GroupHost<Machine>
+    package let host: GroupHost<Machine>
+    package let replicas: LocalReplicas<Node>
+    package let backups: HostBackupService<Machine>
     /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
     let failures: AsyncStream<RaftError>
-    let wire: HostWire
-
-    let replicas: LocalReplicas<Node>
-    /// Runs the program's code for the calls of clients.
-    let clientThreads: WorkerPool
+    let resources: any HostResources
     let callMonitor: CallMonitor?
     private let clients: GroupClientService<Node>
     /// Nil unless the host runs actors.
     private let memory: MemoryMonitor<Node>?
     private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
-    let shared: SharedServices
-    private let disk = ThreadLoop(name: "raft-disk")
+
+    private var services: any ProcessServices { resources.services }
+
+    // MARK: Opening
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.
     static func open(
-        _ settings: ProcessSettings, _ configuration: HostConfiguration, logger: Logger,
-        rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
+        _ settings: ProcessSettings, _ configuration: HostConfiguration, on platform: some HostPlatform<Node>,
+        logger: Logger, rules: ClientRules<Node.Served>,
+        machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) async throws(RaftError) -> GroupServer {
         try rules.validate()
         try configuration.validate()
@@ -35,202 +38,197 @@ final class GroupServer<Node: ServingNode>: Sendable {
         }
         var configuration = configuration
         configuration.rejoins = settings.rejoins
-        configuration.fitEntries(intoSystemLimit: ProcessMemory.systemLimit)
+        configuration.fitEntries(intoSystemLimit: settings.system.memoryLimit())
         let rejoiner = try Rejoiner(settings, logger: logger)
         while true {
+            var opened: (any HostResources)?
             do throws(RaftError) {
-                let server = try await SharedServices.open(settings, logger: logger, prepare: rejoiner.prepare) {
-                    shared, start throws(RaftError) in
-                    try GroupServer(start.settings, configuration, shared, rules: rules, machine: machine)
-                }
-                try await server.tryProgram()
+                let resources = try await platform.open(settings, logger: logger, prepare: rejoiner.prepare)
+                opened = resources
+                let server = try GroupServer(configuration, resources, rules: rules, machine: machine)
+                platform.assembled(server)
                 try await server.checkRelease()
                 return server
             } catch {
+                await opened?.close()
                 let failure = error.advising(host: settings.node.id)
                 // Without a layout nobody can tell a host all the groups that it had, and without a planner nobody refills it.
                 guard let layout = configuration.layout, configuration.movesActorGroups else { throw failure }
-                try await rejoiner.wait(after: failure, upTo: .seconds(10)) { wait, agreed in
-                    let network = TLSHostNetwork(
-                        wire: HostWire(settings, wait.routes, wait.server, wait.peerServer, wait.loop))
-                    let host = DamagedHost(
-                        layout, template: settings.node, hosts: settings.hosts, network: network, on: wait.loop,
-                        reason: wait.reason, logger: logger, agreed: agreed)
-                    host.start()
-                    return { await withCheckedContinuation { stopped in host.stop { stopped.resume() } } }
+                try await rejoiner.wait(after: failure) { reason throws(RaftError) in
+                    try await platform.runStandIn(settings, reason: reason, for: .seconds(10), logger: logger) {
+                        network, loop, agreed in
+                        DamagedHost(
+                            layout, template: settings.node, hosts: settings.hosts, network: network, on: loop,
+                            reason: reason, logger: logger, agreed: agreed)
+                    }
                 }
             }
         }
     }
 
     private init(
-        _ template: Configuration, _ configuration: HostConfiguration, _ shared: SharedServices,
-        rules: ClientRules<Node.Served>, machine: @escaping @Sendable (_ group: String) throws -> sending Machine
+        _ configuration: HostConfiguration, _ resources: any HostResources, rules: ClientRules<Node.Served>,
+        machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) throws(RaftError) {
-        let (settings, directory, loop, logger) = (shared.settings, shared.directory, shared.loop, shared.logger)
-        var template = template
-        if directory.isNew, configuration.layout == nil || !configuration.movesActorGroups {
+        let services = resources.services
+        let settings = services.settings
+        let logger = services.logger
+        var template = resources.template
+        if services.directory.isNew, configuration.layout == nil || !configuration.movesActorGroups {
             logger.notice(
-                "made a new data directory \(directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
+                "made a new data directory \(services.directory.path). If host \(template.id) had replicas, `raft group list` shows them as missing; bring them back with `raft group replace-host \(template.id) \(template.id)`"
             )
         }
-        try shared.watchProgram(&template, hasGroups: true)
-        wire = HostWire(settings, shared.routes, shared.server, shared.peerServer, loop)
-        // Each replica keeps a timer on its loop of the first pool.
-        let timers = GridLoop(loop)
-        let threads = settings.threads
-        let apply = WorkerPool(
-            name: "raft-apply", threadCount: threads.applyingCount, processorCount: threads.processorCount,
-            timers: timers)
-        let reads = WorkerPool(name: "raft-reads", threadCount: 2, timers: timers)
-        let calls = WorkerPool(name: "raft-clients", threadCount: threads.decodingCount, timers: timers)
-        clientThreads = calls
-        let builds = WorkerPool(
-            name: "raft-builds", threadCount: threads.buildingCount, isBackground: true, deadline: .seconds(30),
-            timers: timers)
-        shared.onClose { [disk] in
-            for pool in [apply, reads, calls, builds] { pool.stop() }
-            timers.end()
-            disk.stop()
-        }
-        let loops = GroupHost<Machine>.Loops(
-            loop: loop, disk: disk, preparation: shared.preparation, apply: apply.makeLoop, reads: reads.makeLoop,
-            builds: builds.makeLoop)
+        try services.watchProgram(&template, hasGroups: true)
         let (failures, failed) = AsyncStream.makeStream(of: RaftError.self)
-        (self.shared, self.failures) = (shared, failures)
+        self.resources = resources
+        self.failures = failures
         host = try GroupHost(
-            configuration, template: template, hosts: settings.hosts, directory: directory,
-            network: TLSHostNetwork(wire: wire),
-            loops: loops, seed: .random(in: .min ... .max), logger: logger, machine: machine,
-            failed: { failed.yield($0) })
+            configuration, template: template, hosts: settings.hosts, directory: services.directory,
+            network: resources.network, loops: resources.loops, seed: settings.system.randomNumber(), logger: logger,
+            machine: machine, failed: { failed.yield($0) })
         template.environment.traps?.onTrap.set { [weak host] in
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
-        replays = HostReplayChecks(shared)
-        replicas = LocalReplicas(makeClientLoop: calls.makeLoop) { [replays, weak host] plan throws(RaftError) in
+        replays = HostReplayChecks(services)
+        replicas = LocalReplicas(makeClientLoop: resources.makeClientLoop) {
+            [replays, weak host] plan throws(RaftError) in
             var configuration = plan.configuration
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
-            return try Node.make(configuration, on: plan.loop, logger: plan.logger, makeNode: plan.makeNode)
+            return try Node.make(
+                configuration, on: plan.loop, settings.system, logger: plan.logger, makeNode: plan.makeNode)
         }
         memory =
             configuration.layout == nil
             ? nil
-            : MemoryMonitor(replicas, host.memoryPressure, chosenLimit: configuration.memoryLimitBytes, logger: logger)
+            : MemoryMonitor(
+                replicas, host.memoryPressure, settings.system, chosenLimit: configuration.memoryLimitBytes,
+                logger: logger)
         var hooks = HostHooks<Machine>(owner: replicas)
-        hooks.onSuperseded = { [generation = shared.generation] in failed.yield(generation.superseded(by: $0)) }
+        hooks.onSuperseded = { failed.yield(GenerationGuard(settings).superseded(by: $0)) }
         self.hooks = hooks
-        callMonitor = CallMonitor(rules.actorCalls, shared)
+        callMonitor = resources.shared.flatMap { CallMonitor(rules.actorCalls, $0) }
         clients = GroupClientService(
-            host, replicas, rules, calls: TLSHostCalls(host: host, wire: wire),
-            waits: TLSHostCalls(host: host, wire: wire), audit: shared.audit, timers: loop,
-            exporter: ActorExporter(thread: shared.lazyThread(named: "raft-exports")),
-            monitor: callMonitor)
-    }
-
-    private func tryProgram() async throws(RaftError) {
-        try await checkData { [host, replays] in
-            try host.loadSkippedEntries()
-            try host.tryProgram { replays.trial(of: $0, version: host.template.applicationVersion) }
+            host, replicas, rules, calls: HostCalls(from: host, resources.dial),
+            waits: HostCalls(from: host, resources.dial), audit: services.audit, timers: services.nodeLoop,
+            exporter: ActorExporter(thread: services.lazyThread(named: "raft-exports")), monitor: callMonitor)
+        backups = HostBackupService(host, HostCalls(from: host, resources.dial)) { [replicas] in
+            replicas[$0]?.batchReceiver
         }
     }
 
-    /// Runs a check on the disk's thread, and closes everything if the program does not fit the data.
-    private func checkData(_ check: @escaping @Sendable () throws -> Void) async throws(RaftError) {
-        let refusal: RaftError? = await withCheckedContinuation { tried in
-            disk.post(
-                Block { [host] in
-                    do {
-                        try check()
-                        tried.resume(returning: nil)
+    /// Closes the log if the program does not fit its data, or the programs of the other hosts.
+    private func checkRelease() async throws(RaftError) {
+        let logger = services.logger
+        let check = ReleaseCheck(of: Node.self, initial: nil, services.settings) { logger.warning("\($0)") }
+        // A host must be able to start again, whatever runs beside it. The settings of a drill may list the hosts of production.
+        let others = check.isNewProgram && !host.generation.isDrill ? await outlinesOfOtherHosts() : [:]
+        let result: Result<Void, RaftError>? = await resources.wait { done in
+            resources.loops.disk.post(
+                Block { [host, replays] in
+                    do throws(RaftError) {
+                        try host.loadSkippedEntries()
+                        try check.run(
+                            on: host.storedReplicas(replays.check), hasData: !host.log.contents.replicas.isEmpty,
+                            beside: others, logger: logger)
+                        done(.success(()))
                     } catch {
                         host.log.close()
-                        tried.resume(returning: RaftError(error, or: .stateMachine))
+                        done(.failure(error))
                     }
                 })
         }
-        guard let refusal else { return }
-        await shared.close()
-        throw refusal
+        guard let result else { throw RaftError(.stopped, "host \(host.id) has stopped") }
+        try result.get()
+        check.accept()
+        resources.serve(HostMethods.release) { $0.respond(ReleaseResponse(outline: check.encoded).encoded) }
     }
 
-    /// Closes everything if the program does not fit the last one, or those of the other hosts.
-    private func checkRelease() async throws(RaftError) {
-        let check = ReleaseCheck(of: Node.self, initial: nil, shared.settings, logger: shared.logger)
-        do {
-            try check.compareWithEarlier(hasData: !host.log.contents.replicas.isEmpty)
-            // The settings of a drill may list the hosts of production.
-            if !host.generation.isDrill { try await check.compareWithHosts(on: wire) }
-        } catch {
-            await withCheckedContinuation { closed in
-                disk.post(
-                    Block { [host] in
-                        host.log.close()
-                        closed.resume()
-                    })
+    /// Leaves out a host that does not answer, or is too old for the question.
+    private func outlinesOfOtherHosts() async -> [NodeID: [UInt8]] {
+        await withTaskGroup(of: (NodeID, [UInt8]?).self) { group in
+            for (other, address) in services.settings.hosts.sorted(by: { $0.key < $1.key }) where other != host.id {
+                group.addTask { (other, await self.outline(of: other, at: address)) }
             }
-            await shared.close()
-            throw error
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
-        // Last, because the comparison of types names a mistake more exactly.
-        try await checkData { [host, replays] in
-            try host.rehearse { replays.rehearsal(of: $0, version: host.template.applicationVersion) }
-        }
-        check.accept()
-        wire.serve(HostMethods.release, check.serve)
     }
+
+    private func outline(of other: NodeID, at address: String) async -> [UInt8]? {
+        let timeout = Duration.seconds(2)
+        guard let channel = try? await resources.connect(to: other, at: address, timeout: timeout) else { return nil }
+        let answer = await resources.wait {
+            channel.callMember(HostMethods.release, [], timeout: timeout, completion: $0)
+        }
+        await channel.close()
+        return answer.flatMap { try? ReleaseResponse(decoding: $0.get()).outline }
+    }
+
+    // MARK: Serving
 
     /// Serves ``HostMethods/inGroup`` to this host's own program, and ``HostMethods/relay`` for its HTTP clients.
     var localCalls: DirectService {
         var table = ServiceTable()
         table.register(HostMethods.inGroup, clients.serveHost)
         table.register(HostMethods.relay, clients.serveRelayed)
-        return DirectService(table, principal: shared.principal)
+        return DirectService(table, principal: services.principal)
+    }
+
+    /// Returns what makes routers for calls from this host to all groups. They do not keep the host alive.
+    ///
+    /// - Parameter carrier: one of the methods of ``localCalls``.
+    package func routers(over carrier: Method) -> @Sendable () -> CallRouter {
+        var options = ClusterClient<Machine>.Options()
+        options.usesSessions = Machine.sessions != .none
+        let connector = HostConnector(server: self, carrier: carrier)
+        return { [endpoint = host.id.endpoint, runtime = resources.runtime, options = options.ofRouter] in
+            CallRouter(endpoints: [endpoint], connector: connector, options: options, on: runtime)
+        }
     }
 
     /// Returns once all replicas have started. Call ``close()`` in the end.
     func start() async {
-        shared.server.announce { [weak host] in host?.clusterGeneration }
-        shared.serve(clients: clients.table)
-        wire.serve(HostMethods.inGroup, clients.serveHost)
-        wire.serve(HostMethods.relay, clients.serveRelayed)
-        let backupService = HostBackupService(host, TLSHostCalls(host: host, wire: wire)) { [replicas] in
-            replicas[$0]?.batchReceiver
-        }
-        for method in backupService.methods { wire.serve(method, backupService.serve) }
-        shared.every(.seconds(20)) { [replays, log = host.log, thread = shared.preparation] in
+        let shared = resources.shared
+        shared?.server.announce { [weak host] in host?.clusterGeneration }
+        services.serve(clients: clients.table)
+        resources.serve(HostMethods.inGroup, clients.serveHost)
+        resources.serve(HostMethods.relay, clients.serveRelayed)
+        for method in backups.methods { resources.serve(method, backups.serve) }
+        services.every(.seconds(20), atOnce: false) { [replays, log = host.log, thread = services.fileLoop] in
             thread.post(Block { replays.flush(for: log) })
         }
-        shared.serve(admin: GroupService(host, replicas, clients, shared).table)
-        await withCheckedContinuation { started in
-            host.start(hooks) { started.resume() }
+        if let shared { shared.serve(admin: GroupService(host, replicas, clients, shared).table) }
+        await resources.wait { started in
+            host.start(hooks) { started(()) }
             // By then it has recalled the other hosts.
-            shared.loop.post(Block { [host, shared] in shared.releaseClients(afterHearing: host.knownHosts.count) })
+            host.loop.post(Block { [host] in shared?.releaseClients(afterHearing: host.knownHosts.count) })
         }
         if let memory {
-            memory.start(on: shared)
+            memory.start(on: services)
         } else {
-            shared.repeatForMetrics { [replicas] in replicas.measureStates() }
+            shared?.repeatForMetrics { [replicas] in replicas.measureStates() }
         }
-        shared.exchangeHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
-        shared.maintain(HostStore(host: host, replicas: replicas, memory: memory, disk: disk, backups: backupService))
+        services.exchangeHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
+        shared?.maintain(
+            HostStore(host: host, replicas: replicas, memory: memory, disk: resources.loops.disk, backups: backups))
     }
 
     /// Reads the certificates again, and reopens the audit log.
     func reload(_ cause: String) {
-        shared.reloadCertificates(cause)
-        shared.audit.reopen()
+        resources.shared?.reloadCertificates(cause)
+        services.audit.reopen()
     }
 
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     func close() async {
-        shared.stopTasks()
+        services.stopTasks()
         if Node.Served.self is any Application.Type {
-            await withCheckedContinuation { made in host.makeLastSnapshots { made.resume() } }
+            await resources.wait { made in host.makeLastSnapshots { made(()) } }
         }
-        await withCheckedContinuation { stopped in host.stop { stopped.resume() } }
+        await resources.wait { stopped in host.stop { stopped(()) } }
         replays.flush(for: host.log)
-        await shared.close()
+        await resources.close()
     }
 }
 
@@ -247,18 +245,6 @@ extension GroupHost {
         case .recover(let name): recover(name, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)
         }
-    }
-}
-
-extension HostWire {
-    fileprivate convenience init(
-        _ settings: ProcessSettings, _ routes: PeerRoutes, _ server: RPCServer, _ peerServer: RPCServer?,
-        _ loop: NIOLoop
-    ) {
-        self.init(
-            server: server, peerServer: peerServer, routes: routes,
-            admitted: settings.acceptsUnlistedHosts ? nil : Set(settings.hosts.keys), loop: loop,
-            limits: settings.limits)
     }
 }
 

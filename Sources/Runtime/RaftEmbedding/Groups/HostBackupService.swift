@@ -6,7 +6,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     private static var pageCount: Int { 4000 }
 
     let host: GroupHost<Machine>
-    private let calls: any HostCalls
+    private let calls: HostCalls
     private let turns = Locked((rules: BackupTurnRules(), term: Term(1), askedAt: Instant.zero))
     /// The snapshot that each host is reading.
     private let readings = Locked<[NodeID: SnapshotReads]>([:])
@@ -19,7 +19,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     private let receivers: @Sendable (_ group: String) -> (any BatchReceiver)?
 
     package init(
-        _ host: GroupHost<Machine>, _ calls: any HostCalls,
+        _ host: GroupHost<Machine>, _ calls: HostCalls,
         receivers: @escaping @Sendable (String) -> (any BatchReceiver)?
     ) {
         self.host = host

@@ -1,22 +1,31 @@
-/// Makes calls from one host to others: over TLS, or in the simulator.
-package protocol HostCalls: Sendable {
-    typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
-
-    func call(_ other: NodeID, _ method: Method, _ request: [UInt8], within timeout: Duration, _ reply: @escaping Reply)
+/// A connection to another host.
+package protocol MemberChannel: Channel {
+    /// Makes a call in the form that the other host's release knows.
+    func callMember(_ method: Method, _ request: [UInt8], timeout: Duration, completion: @escaping HostCalls.Reply)
 }
 
-/// Keeps one connection to each host that it has called.
-struct TLSHostCalls<Machine: StateMachine>: HostCalls {
-    private typealias Connected = @Sendable (Result<RPCConnection, RPCStatus>) -> Void
+extension RPCConnection: MemberChannel {}
 
-    let host: GroupHost<Machine>
-    let wire: HostWire
-    private let connections = Locked<[NodeID: RPCConnection]>([:])
+/// Makes calls from one host to others. It keeps one connection to each host that it has called.
+package struct HostCalls: Sendable {
+    package typealias Reply = @Sendable (Result<[UInt8], RPCStatus>) -> Void
+    package typealias Connected = @Sendable (Result<any MemberChannel, RPCStatus>) -> Void
+    package typealias Dial = @Sendable (NodeID, _ address: String, _ timeout: Duration, @escaping Connected) -> Void
+
+    private let findAddress: @Sendable (NodeID, @escaping @Sendable (String?) -> Void) -> Void
+    private let dial: Dial
+    private let connections = Locked<[NodeID: any MemberChannel]>([:])
     /// The calls that wait for a connection. They share one attempt.
     private let waiting = Locked<[NodeID: [Connected]]>([:])
 
-    func call(_ other: NodeID, _ method: Method, _ request: [UInt8], within timeout: Duration, _ reply: @escaping Reply)
-    {
+    package init(from host: GroupHost<some StateMachine>, _ dial: @escaping Dial) {
+        findAddress = { host.findAddress(of: $0, $1) }
+        self.dial = dial
+    }
+
+    package func call(
+        _ other: NodeID, _ method: Method, _ request: [UInt8], within timeout: Duration, _ reply: @escaping Reply
+    ) {
         connect(to: other) { [connections] result in
             switch result {
             case .failure(var status):
@@ -51,9 +60,9 @@ struct TLSHostCalls<Machine: StateMachine>: HostCalls {
             }
             for done in waiting.withLock({ $0.removeValue(forKey: other) }) ?? [] { done(used) }
         }
-        host.findAddress(of: other) { [wire] address in
+        findAddress(other) { [dial] address in
             guard let address else { return finish(.failure(RPCStatus(.unavailable, "its address is not known"))) }
-            wire.connect(to: other, at: address, timeout: .seconds(10), done: finish)
+            dial(other, address, .seconds(10), finish)
         }
     }
 }

@@ -5,18 +5,17 @@ struct HostConnector<Node: ServingNode>: Connector {
     /// Weak, because a program may keep a client after its host has stopped.
     weak let server: GroupServer<Node>?
     /// The method that carries all calls.
-    var carrier = HostMethods.inGroup
+    let carrier: Method
 
     func connect(to endpoint: String, purpose: Purpose, timeout: Duration) async throws(RPCStatus) -> any Channel {
         let unknown = RPCStatus(.unavailable, "its address is not known yet", wasSent: false)
         guard let server, let id = NodeID(endpoint: endpoint) else { throw unknown }
         let generation = { @Sendable [weak host = server.host] in host?.generation.id ?? 0 }
         guard id != server.host.id else { return PeerChannel(LocalChannel(server.localCalls), carrier, generation) }
-        let address = await withCheckedContinuation { found in
-            server.host.findAddress(of: id) { found.resume(returning: $0) }
-        }
-        guard let address else { throw unknown }
-        return PeerChannel(try await server.wire.connect(to: id, at: address, timeout: timeout), carrier, generation)
+        let found = await server.resources.wait { server.host.findAddress(of: id, $0) }
+        guard let address = found ?? nil else { throw unknown }
+        return PeerChannel(
+            try await server.resources.connect(to: id, at: address, timeout: timeout), carrier, generation)
     }
 }
 

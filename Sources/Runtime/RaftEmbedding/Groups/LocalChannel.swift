@@ -66,7 +66,7 @@ final class LocalChannel: Channel, DirectChannel {
     }
 
     func close() {
-        for caller in state.withLock({ exchange(&$0, with: State()) }).waiting.values {
+        for caller in state.withLock({ exchange(&$0, with: State()) }).waiting.valuesByKey {
             caller.completion(.failure(RPCStatus(.unavailable, "the host has stopped")))
         }
     }

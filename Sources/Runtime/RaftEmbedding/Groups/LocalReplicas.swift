@@ -29,7 +29,7 @@ package final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
 
     package func forget(_ name: String) { _ = nodes.withLock { $0.removeValue(forKey: name) } }
 
-    func measureStates() { for node in all.values { node.measureState() } }
+    func measureStates() { for node in all.valuesByKey { node.measureState() } }
 
     /// Adds up the counts of all replicas. Of times, it takes the largest.
     var gauges: [String: Double] {

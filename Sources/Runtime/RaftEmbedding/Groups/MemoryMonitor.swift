@@ -3,7 +3,7 @@ final class MemoryMonitor<Node: ServingNode>: Sendable {
     private struct State {
         /// Nil where the system does not tell.
         var use: MemoryUse?
-        var systemLimit = ProcessMemory.systemLimit
+        var systemLimit: Int?
         var isTrimming = false
     }
 
@@ -11,13 +11,19 @@ final class MemoryMonitor<Node: ServingNode>: Sendable {
     private let pressure: MemoryPressure
     private let chosenLimit: Int?
     private let logger: Logger
-    private let state = Locked(State())
+    private let system: ProcessSystem
+    private let state: Locked<State>
 
-    init(_ replicas: LocalReplicas<Node>, _ pressure: MemoryPressure, chosenLimit: Int?, logger: Logger) {
+    init(
+        _ replicas: LocalReplicas<Node>, _ pressure: MemoryPressure, _ system: ProcessSystem, chosenLimit: Int?,
+        logger: Logger
+    ) {
         self.replicas = replicas
         self.pressure = pressure
         self.chosenLimit = chosenLimit
         self.logger = logger
+        self.system = system
+        state = Locked(State(systemLimit: system.memoryLimit()))
     }
 
     private var level: MemoryLevel { pressure.ownLevel.withLock { $0 } ?? .enough }
@@ -31,19 +37,19 @@ final class MemoryMonitor<Node: ServingNode>: Sendable {
     }
 
     /// Call it once all replicas have started. It ends with the services.
-    func start(on shared: SharedServices) {
-        shared.every(.seconds(1), atOnce: true) { [replicas] in replicas.measureStates() }
-        shared.every(.milliseconds(250)) { [self] in measure() }
-        shared.every(.seconds(2)) { [self, thread = shared.preparation] in freeMemory(on: thread) }
+    func start(on services: any ProcessServices) {
+        services.every(.seconds(1), atOnce: true) { [replicas] in replicas.measureStates() }
+        services.every(.milliseconds(250), atOnce: false) { [self] in measure() }
+        services.every(.seconds(2), atOnce: false) { [self, thread = services.fileLoop] in freeMemory(on: thread) }
         // A container can be resized while it runs.
-        shared.every(.seconds(10)) { [state] in
-            guard let limit = ProcessMemory.systemLimit else { return }
+        services.every(.seconds(10), atOnce: false) { [state, system] in
+            guard let limit = system.memoryLimit() else { return }
             state.withLock { $0.systemLimit = limit }
         }
     }
 
     private func measure() {
-        guard let residentBytes = ProcessMemory.residentBytes, let systemLimit = state.withLock({ $0.systemLimit })
+        guard let residentBytes = system.residentBytes(), let systemLimit = state.withLock({ $0.systemLimit })
         else { return }
         let sizes = replicas.all.values.compactMap(\.stateSize)
         let use = MemoryUse(
@@ -81,20 +87,21 @@ final class MemoryMonitor<Node: ServingNode>: Sendable {
         }
         guard trims else { return }
         thread.post(
-            Block { [state] in
-                ProcessMemory.trim()
+            Block { [state, system] in
+                system.trimMemory()
                 state.withLock { $0.isTrimming = false }
             })
     }
 
     /// Removed actors stay in their pages until a snapshot, and a group that refuses messages may never get to one.
     private func dropRemovedActors() {
-        let worthwhile = replicas.all.values.filter { node in
+        let worthwhile = replicas.all.valuesByKey.filter { node in
             guard let size = node.stateSize else { return false }
             return size.removedBytes > size.actors.bytes / 16
         }
         // One at a time, because a snapshot takes memory first. At random, because that of one group may keep failing.
-        worthwhile.randomElement()?.raft.triggerSnapshot { _ in }
+        var generator = system
+        worthwhile.randomElement(using: &generator)?.raft.triggerSnapshot { _ in }
     }
 }
 

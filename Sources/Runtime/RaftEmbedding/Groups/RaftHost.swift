@@ -15,14 +15,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     init<Node>(_ server: GroupServer<Node>) where Node.Replicated == Machine {
         host = server.host
         reload = { [weak server] in server?.reload($0) }
-        undeclaredMethods = { [weak server] in server?.shared.undeclaredMethods }
-        var options = RaftClientOptions()
-        (options.timeout, options.usesSessions) = (ClusterClient<Machine>.Options().timeout, Machine.sessions != .none)
-        options.keepsAttemptsOpen = true
-        let (endpoint, connector) = (host.id.endpoint, HostConnector(server: server))
-        client = ClusterClient(tracer: host.template.tracer?.callTracer) { [options] in
-            CallRouter(endpoint: endpoint, connector: connector, options: options)
-        }
+        undeclaredMethods = { [weak server] in server?.resources.shared?.undeclaredMethods }
+        client = ClusterClient(
+            tracer: host.template.tracer?.callTracer, connect: server.routers(over: HostMethods.inGroup))
     }
 
     /// The id of this host, which is that of its node in every group.

@@ -80,7 +80,7 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     let settings = try ProcessSettings(
         host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
     let server = try await GroupServer<RaftNode<Machine>>.open(
-        settings, options.configuration, logger: logger, rules: clients, machine: machine)
+        settings, options.configuration, on: TLSPlatform(), logger: logger, rules: clients, machine: machine)
     let host = RaftHost(server)
     return try await run(server, host) { try await body(host) }
 }
@@ -97,24 +97,25 @@ public func withRaftHost<Machine: Application, Value: Sendable>(
     let settings = try ProcessSettings(
         host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
     return try await withApplicationHost(
-        settings, options.configuration, clients, logger, application: application, body)
+        settings, options.configuration, on: TLSPlatform(), clients, logger, application: application, body)
 }
 
 func withApplicationHost<Machine: Application, Value: Sendable>(
-    _ settings: ProcessSettings, _ configuration: HostConfiguration, _ clients: ClientRules<Machine>, _ logger: Logger,
+    _ settings: ProcessSettings, _ configuration: HostConfiguration,
+    on platform: some HostPlatform<ApplicationNode<Machine>>, _ clients: ClientRules<Machine>, _ logger: Logger,
     httpCalls: JSONCallTable? = nil, application: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
 ) async throws -> Value {
     let server = try await GroupServer<ApplicationNode<Machine>>.open(
-        settings, configuration, logger: logger, rules: clients
+        settings, configuration, on: platform, logger: logger, rules: clients
     ) {
         HostedApplication(try application($0))
     }
     let host = ApplicationHost(server)
-    let http = httpCalls.map { ActorHTTPServer(server, $0, options: host.raft.client.client.options) }
+    let http = httpCalls.flatMap { ActorHTTPServer(server, $0) }
     return try await run(server, host.raft) {
         try await withThrowingDiscardingTaskGroup { tasks in
-            tasks.addTask(executorPreference: http?.makeExecutor()) { await http?.run() }
+            if let http { tasks.addTask(executorPreference: http.makeExecutor()) { await http.run() } }
             defer { http?.stop() }
             return try await body(host)
         }

@@ -15,7 +15,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     private let table: JSONCallTable
     private let isTracing: Bool
     private let audit: AuditLog
-    private let threads: WorkerPool
+    private let makeLoop: @Sendable () -> any Loop
     private let routers: CallerRouters
     private let waits: WaitConnections
     private let traps: @Sendable (_ group: String) -> ReplicaTraps?
@@ -24,29 +24,29 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     private let state = Locked(State())
 
     /// Call it before the host starts. Calls wait for ``run()``.
-    init<Node>(_ server: GroupServer<Node>, _ table: JSONCallTable, options: RaftClientOptions) {
+    /// Nil for a host without listeners.
+    init?<Node>(_ server: GroupServer<Node>, _ table: JSONCallTable) {
+        guard let shared = server.resources.shared else { return nil }
         let template = server.host.template
-        let connector = HostConnector(server: server, carrier: HostMethods.relay)
-        let connect = { @Sendable in CallRouter(endpoint: template.id.endpoint, connector: connector, options: options)
-        }
+        let connect = server.routers(over: HostMethods.relay)
         self.table = table
         isTracing = template.tracer != nil
-        audit = server.shared.audit
-        threads = server.clientThreads
+        audit = shared.audit
+        makeLoop = server.resources.makeClientLoop
         routers = CallerRouters(sharing: connect())
         waits = WaitConnections(connect: connect)
-        traps = { [replicas = server.replicas, files = server.shared.preparation] group in
+        traps = { [replicas = server.replicas, files = shared.preparation] group in
             if let replica = replicas[group] { return replica.traps }
             return template.environment.traps.map {
                 ReplicaTraps($0, withoutReplicaOf: "\(template.cluster)/\(group)", on: files)
             }
         }
-        server.shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor] in
+        shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor] in
             ActorHTTPService(server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor)
         }
     }
 
-    func makeExecutor() -> any TaskExecutor { LoopTaskExecutor(threads.makeLoop()) }
+    func makeExecutor() -> any TaskExecutor { LoopTaskExecutor(makeLoop()) }
 
     var hasEnded: Bool { state.withLock { $0.hasEnded } }
 

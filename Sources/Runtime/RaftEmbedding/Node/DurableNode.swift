@@ -30,13 +30,14 @@ package final class DurableNode<Node: ServingNode>: Sendable {
         do throws(RaftError) {
             let checked = server.checkingReplay(StateFingerprint.of)
             if !(Machine.self is WitnessMachine.Type) {
-                let check = ReleaseCheck(of: Node.self, initial: machine, settings, logger: logger)
-                try check.compareWithEarlier(hasData: server.recovered.last != .zero)
-                try server.rehearse(machine, checked)
+                let check = ReleaseCheck(of: Node.self, initial: machine, settings) { logger.warning("\($0)") }
+                try check.run(
+                    on: server.storedReplicas(machine, checked), hasData: server.recovered.last != .zero, logger: logger
+                )
                 check.accept()
             }
             var made: NodeServer.Member<Machine>?
-            let node = try Node.make(checked, on: server.shared.loop, logger: logger) {
+            let node = try Node.make(checked, on: server.shared.loop, settings.system, logger: logger) {
                 configuration throws(RaftError) in
                 nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
                 let member = try server.makeNode(machine, configuration)

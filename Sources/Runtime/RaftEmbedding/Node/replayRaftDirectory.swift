@@ -23,15 +23,15 @@ extension RaftReplay where Machine: Application {
 
 /// Tries this program on a copy of a node's data directory, without a cluster. Changes no data, and blocks until it is done.
 ///
-/// It restores the newest snapshot. Then it replays as much of the log as the directory allows, and compares the result with
+/// It makes the checks of a start. Then it replays as much of the log as the directory allows, and compares the result with
 /// the state that the earlier program has recorded. At last it runs an application's pending migrations on a state of their own.
 ///
 /// - Parameters:
 ///   - directory: that of a stopped node, or a copy of it.
 ///   - group: the group to replay, if the directory is a host's.
 ///   - configure: as for the node. It must set the program's `Configuration.applicationVersion`.
-///   - machine: returns the state before the first command. Called up to three times.
-/// - Throws: `RaftError.Code.stateMachine` with the snapshot, entry, fields or migration at which the program fails;
+///   - machine: returns the state before the first command. Called several times.
+/// - Throws: `RaftError.Code.stateMachine` with the type, snapshot, entry, fields or migration at which the program fails;
 ///   `RaftError.Code.wrongDirectory`, also for a version that is too old; `RaftError.Code.corrupt`;
 ///   `RaftError.Code.storage`.
 @discardableResult
@@ -39,6 +39,31 @@ public func replayRaftDirectory<Machine: StateMachine>(
     _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
     machine: () -> sending Machine
 ) throws -> RaftReplay<Machine> {
+    try withoutActuallyEscaping(machine) { machine in
+        try replay(directory, as: RaftNode<Machine>.self, group: group, configure: configure, machine: machine)
+    }
+}
+
+/// The same for an `Application`. No effect runs, and only the timers fire that have fired before.
+@discardableResult
+public func replayRaftDirectory<Machine: Application>(
+    _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
+    machine: () -> sending Machine
+) throws -> RaftReplay<Machine> {
+    let hosted = try withoutActuallyEscaping(machine) { machine in
+        try replay(directory, as: ApplicationNode<Machine>.self, group: group, configure: configure) {
+            HostedApplication(machine())
+        }
+    }
+    return RaftReplay(
+        state: hosted.state.application, entryCount: hosted.entryCount, comparedEntry: hosted.comparedEntry,
+        warnings: hosted.warnings, effects: hosted.state.unfinishedEffects)
+}
+
+private func replay<Node: ServingNode, Machine>(
+    _ directory: String, as _: Node.Type, group: String?, configure: (inout Configuration) -> Void,
+    machine: @escaping () -> sending Machine
+) throws -> RaftReplay<Machine> where Node.Replicated == Machine {
     let source = try OfflineDirectory(directory, group: group)
     defer { source.close() }
     let (replay, recorded, skipped) = try source.trial()
@@ -52,6 +77,20 @@ public func replayRaftDirectory<Machine: StateMachine>(
             "the cluster of \(directory) has version \(replay.applicationVersion), and this program \(settings.applicationVersion); set its applicationVersion in `configure`"
         )
     }
+
+    var process = ProcessSettings(group == nil ? .program : .host, settings)
+    process.directory = directory
+    let startWarnings = Locked<[String]>([])
+    let release = ReleaseCheck(of: Node.self, initial: group == nil ? machine() : nil, process) { warning in
+        startWarnings.withLock { $0.append(warning) }
+    }
+    let replica = StoredReplica<Machine>(
+        group: group, settings: settings,
+        check: ReplayCheck(earlier: recorded, fingerprint: StateFingerprint.of) { _ in },
+        open: { replay }, machine: { machine() })
+    try release.run(on: [replica], hasData: replay.last != .zero, logger: nil)
+
+    // Unlike a start, this goes through the whole log, and returns the state.
     var mark = recorded
     if let newest = replay.newest, newest != replay.oldest {
         let state = try replay.run(machine(), from: newest, through: newest.last.index, settings: settings).state
@@ -68,17 +107,5 @@ public func replayRaftDirectory<Machine: StateMachine>(
     }
     return RaftReplay(
         state: state, entryCount: Int(clamping: replay.last.index.rawValue - (replay.oldest?.last.index.rawValue ?? 0)),
-        comparedEntry: check.compared, warnings: warnings)
-}
-
-/// The same for an `Application`. No effect runs, and only the timers fire that have fired before.
-@discardableResult
-public func replayRaftDirectory<Machine: Application>(
-    _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
-    machine: () -> sending Machine
-) throws -> RaftReplay<Machine> {
-    let hosted = try replayRaftDirectory(directory, group: group, configure: configure) { HostedApplication(machine()) }
-    return RaftReplay(
-        state: hosted.state.application, entryCount: hosted.entryCount, comparedEntry: hosted.comparedEntry,
-        warnings: hosted.warnings, effects: hosted.state.unfinishedEffects)
+        comparedEntry: check.compared, warnings: startWarnings.withLock { $0 } + warnings)
 }

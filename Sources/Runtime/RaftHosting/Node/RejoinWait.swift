@@ -1,5 +1,5 @@
-internal import Logging
-internal import Raft
+package import Logging
+package import Raft
 internal import RaftProtocol
 internal import RaftStorage
 package import RaftTransport
@@ -18,7 +18,7 @@ package struct RejoinWait: Sendable {
     package let loop: NIOLoop
 
     /// Returns whether a leader has agreed in time.
-    static func run(
+    package static func run(
         _ settings: ProcessSettings, reason: String, for time: Duration, _ logger: Logger, _ ask: Asking
     ) async throws(RaftError) -> Bool {
         let routes = try settings.routes(try settings.loadCertificates(logger), logger)

@@ -1,6 +1,5 @@
 package import Logging
 package import Raft
-internal import RaftPlatform
 package import RaftStorage
 internal import RaftTransport
 
@@ -27,7 +26,7 @@ package final class Rejoiner: Sendable {
     private let maximumCount: Int?
     private let logger: Logger
     private let state = Locked(State())
-    private var now: Int64 { Int64(time(nil)) }
+    private var now: Int64 { settings.system.wallClock().components.seconds }
     var isEnabled: Bool { maximumCount != nil }
 
     package init(_ settings: ProcessSettings, logger: Logger) throws(RaftError) {
@@ -37,13 +36,14 @@ package final class Rejoiner: Sendable {
         }
         let node = settings.node
         let cluster = settings.kind == .host ? SharedLog.identity(of: node.cluster) : node.cluster
-        data = DamagedData(in: settings.directory, cluster: cluster, node: node.id)
+        data = DamagedData(
+            in: settings.directory, cluster: cluster, node: node.id, fileSystem: settings.system.fileSystem)
         (self.settings, self.logger) = (settings, logger)
     }
 
     /// Called before the directory is opened.
     package func prepare(_ start: inout NodeStart) throws(RaftError) {
-        var generator = SystemRandomNumberGenerator()
+        var generator = settings.system
         if let kept = try data.finish(now: now, using: &generator) {
             // A host cannot tell whether the groups that it joins have the history of those that it had.
             let end = settings.kind == .host ? "you delete it" : "this node has caught up"
@@ -67,11 +67,24 @@ package final class Rejoiner: Sendable {
 
     /// Waits a while for a leader to take this node back, after a start has failed. The directory must be closed.
     ///
-    /// - Parameter ask: nil for the question of a single node.
     /// - Returns: whether one has; the next start then sets the data aside. Otherwise that tries the files again.
     /// - Throws: the error, unless it is damage for which this node may rejoin.
     @discardableResult
-    package func wait(after error: RaftError, upTo time: Duration = .seconds(3), ask: RejoinWait.Asking? = nil)
+    package func wait(after error: RaftError, upTo time: Duration = .seconds(3)) async throws(RaftError) -> Bool {
+        try await wait(after: error) { reason throws(RaftError) in
+            try await RejoinWait.run(settings, reason: reason, for: time, logger) { [token] wait, agreed in
+                RejoinQuestion.ask(
+                    on: wait.server, wait.peerServer, wait.routes, token: token, reason: reason, agreed: agreed)
+                return {}
+            }
+        }
+    }
+
+    /// The same with another question than that of a single node.
+    ///
+    /// - Parameter isAgreed: asks the other members for a while, and tells callers why this one does not run.
+    @discardableResult
+    package func wait(after error: RaftError, until isAgreed: (_ reason: String) async throws(RaftError) -> Bool)
         async throws(RaftError) -> Bool
     {
         guard let maximumCount, DamagedData.isDamage(error), !state.withLock({ $0.hasBegun }) else { throw error }
@@ -88,12 +101,7 @@ package final class Rejoiner: Sendable {
             if state.withLock({ exchange(&$0.lastFailure, with: error) }) != error {
                 logger.error("node \(settings.node.id) listens on \(settings.listen), but cannot start; \(reason)")
             }
-            let askLeader: RejoinWait.Asking = { [token] wait, agreed in
-                RejoinQuestion.ask(
-                    on: wait.server, wait.peerServer, wait.routes, token: token, reason: reason, agreed: agreed)
-                return {}
-            }
-            guard try await RejoinWait.run(settings, reason: reason, for: time, logger, ask ?? askLeader) else {
+            guard try await isAgreed(reason) else {
                 if Task.isCancelled { throw RaftError(.cancelled, "node \(settings.node.id) did not start: \(reason)") }
                 return false
             }

@@ -10,7 +10,7 @@ extension SimulatedHost {
         guard lifetime == nil else { return }
         var settings = world.settings
         settings.zone = world.zone(of: id)
-        boot(settings, hosts: world.addresses, configure: { _ in }, machine: { [unowned self] in machine(of: $0) })
+        boot(settings, hosts: world.addresses, machine: { [unowned self] in machine(of: $0) })
         if let host { host.start(hooks ?? world.safety?.observe(host) ?? HostHooks()) {} }
     }
 

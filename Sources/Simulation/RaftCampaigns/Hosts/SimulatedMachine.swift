@@ -8,7 +8,7 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
     // @unchecked: used only by the thread that runs the scheduler.
     package let id: NodeID
     package private(set) var fileSystem = SimulatedFileSystem()
-    package private(set) var host: GroupHost<Machine>?
+    package var host: GroupHost<Machine>?
     package private(set) var lifetime: ProcessLifetime?
     /// Tells its current disk from the others that it has had.
     private(set) var diskNumber = 0
@@ -19,7 +19,9 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
     var failingGroups: Set<String> = []
     /// The hosts that its program does not name.
     package var strangers: Set<NodeID> = []
-    private(set) var isStopping = false
+    package var isStopping = false
+    /// Ends the tasks of the process at its crash. Nothing that they do then reaches the disk or the network.
+    package var endTasks: (() -> Void)?
     unowned let world: World
     private let clock: NodeClock
     private var station: HostWires.Station?
@@ -81,13 +83,9 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
         Logger(label: "simulation") { [id, say = world.say] _ in SimulatedLog(node: id, say) }
     }
 
-    /// Begins a process, and opens its ``host`` without starting that.
-    ///
-    /// - Parameter configure: changes the settings of its replicas, once the data directory exists.
-    package func boot(
-        _ settings: HostConfiguration, hosts: [NodeID: String], configure: (inout Configuration) throws -> Void,
-        machine: @escaping @Sendable (String) -> sending Machine
-    ) {
+    /// Begins a process. Set ``host`` once it has one.
+    package func beginProcess() -> (lifetime: ProcessLifetime, loop: any Loop, disk: any Loop, network: any HostNetwork)
+    {
         let lifetime = ProcessLifetime(node: id)
         self.lifetime = lifetime
         world.wires.dark.remove(id)
@@ -97,20 +95,33 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
         let station = HostWires.Station(lifetime, loop, world.wires)
         self.station = station
         self.disk = disk
+        return (lifetime, loop, disk, station)
+    }
+
+    package func makeHostLoops(_ loop: any Loop, disk: any Loop, for lifetime: ProcessLifetime) -> HostLoops {
         let other: @Sendable () -> any Loop = { [unowned self] in makeLoop(for: lifetime) }
+        return HostLoops(
+            loop: loop, disk: disk, preparation: world.seed % 2 == 0 ? other() : nil,
+            apply: { [unowned self] in makeApplyLoop(lifetime) }, reads: other, builds: other)
+    }
+
+    /// Ends the connections of the process, and refuses new ones until its network is started again.
+    package func stopListening() { if let station { world.wires.remove(station, hasPower: true) } }
+
+    /// Begins a process with a bare ``host``, and does not start that.
+    func boot(
+        _ settings: HostConfiguration, hosts: [NodeID: String], machine: @escaping @Sendable (String) -> sending Machine
+    ) {
+        let process = beginProcess()
         var template = world.template
         template.id = id
         do {
             let directory = try DataDirectory.open(
                 "/data", cluster: SharedLog.identity(of: template.cluster), node: id, mode: .create,
                 fileSystem: fileSystem, using: &world.random)
-            try configure(&template)
             host = try GroupHost(
                 settings, template: template, hosts: hosts.filter { !strangers.contains($0.key) }, directory: directory,
-                network: station,
-                loops: .init(
-                    loop: loop, disk: disk, preparation: world.seed % 2 == 0 ? other() : nil,
-                    apply: { [unowned self] in makeApplyLoop(lifetime) }, reads: other, builds: other),
+                network: process.network, loops: makeHostLoops(process.loop, disk: process.disk, for: process.lifetime),
                 seed: world.random.next(), logger: logger, machine: machine, failed: { [unowned self] in failed($0) })
         } catch {
             if !isExcused { world.fail("H4", "host \(id) did not start: \(error)") }
@@ -138,6 +149,10 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
         if losingPower { world.wires.dark.insert(id) }
         if let station = station.take() { world.wires.remove(station, hasPower: !losingPower) }
         host.take()?.abandon()
+        if let endTasks = endTasks.take() {
+            fileSystem.stop(afterChanges: 0)
+            endTasks()
+        }
         for loop in loops { loop.end() }
         loops = []
         applyLoops = []
@@ -168,7 +183,7 @@ package final class SimulatedMachine<Machine: StateMachine, World: HostSurroundi
     }
 
     /// The files of its log, oldest first.
-    var segments: [String] {
+    package var segments: [String] {
         ((try? fileSystem.list("/data/log")) ?? []).filter { $0.hasSuffix(".segment") }.sorted().map {
             "/data/log/\($0)"
         }

@@ -11,7 +11,7 @@ struct Audit {
         try drain()
         // A route shows a gap only with its next message.
         for own in SimulatedBank.accounts {
-            for sender in own { try world.pay(from: sender, SimulatedBank.accounts.map { (.plain, world.pick($0)) }) }
+            for sender in own { world.pay(from: sender, SimulatedBank.accounts.map { (.plain, world.pick($0)) }) }
         }
         try drain()
         var accounts: [String: BankAccount] = [:]
@@ -40,7 +40,7 @@ struct Audit {
     /// Ends the load, and waits until no call, timer, effect or message is left.
     func drain() throws {
         world.load = .none
-        world.mishaps = 0
+        world.calls.mishaps = 0
         // A late copy of a refused call may still arrive.
         try world.pass(milliseconds: 1600)
         var calmCount = 0
@@ -51,11 +51,11 @@ struct Audit {
         }
     }
 
-    private func work(in group: Int) -> String? {
+    func work(in group: Int) -> String? {
         guard let leader = world.leader(of: group), let status = leader.agendaStatus,
             leader.raft.withStatus({ $0.lastApplied == $0.last.index })
         else { return "group \(group) has no leader that has applied its log" }
-        let callCount = world.clients[group].openCount
+        let callCount = world.client.openCount(in: group)
         let messageCount = status.messageCount - (excusesParked ? status.parkedMessageCount : 0)
         guard callCount + messageCount + status.timerCount + status.effectCount > 0 else { return nil }
         return

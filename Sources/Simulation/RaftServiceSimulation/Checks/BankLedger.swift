@@ -7,9 +7,9 @@ struct BankLedger {
         var isAcknowledged = false
         /// Whether a recovery of one of its two groups may have harmed it.
         var isExposed = false
-        /// Whether the outside world has heard of it, and the id of that effect in the current generation.
+        /// Whether the outside world has heard of it, and the key of that effect in the current generation.
         var isAnnounced = false
-        var effect: EffectID?
+        var effect: String?
 
         var groups: Set<Int> { [SimulatedBank.group(of: sender), SimulatedBank.group(of: order.receiver)] }
     }
@@ -29,11 +29,11 @@ struct BankLedger {
 
     mutating func acknowledge(_ number: Int) { transfers[number].isAcknowledged = true }
 
-    /// Notes an attempt of an effect. Returns false if an earlier one had another id, so that it would count twice.
-    mutating func announce(_ number: Int, as id: EffectID) -> Bool {
-        let earlier = exchange(&transfers[number].effect, with: id)
+    /// Notes an attempt of an effect. Returns false if an earlier one had another key, so that it would count twice.
+    mutating func announce(_ number: Int, as key: String) -> Bool {
+        let earlier = exchange(&transfers[number].effect, with: key)
         transfers[number].isAnnounced = true
-        return earlier == nil || earlier == id || transfers[number].isExposed
+        return earlier == nil || earlier == key || transfers[number].isExposed
     }
 
     /// - Parameter earlier: the ledger when the backup began. What was acknowledged later may be missing.

@@ -2,18 +2,18 @@
 struct BatchCounts {
     /// Some commands were applied, and the leader had no room for others.
     private(set) var splitCount = 0
-    /// Some commands have got their reply for the second time.
+    /// Some commands were applied, and the answer was lost, so that the client repeats them.
     private(set) var repeatedCount = 0
     /// Some commands were applied, and the node lost its leadership before the others were committed.
     private(set) var cutCount = 0
 
     var hasAllCases: Bool { min(splitCount, repeatedCount, cutCount) > 0 }
 
-    mutating func note(_ results: [Result<[UInt8], RPCStatus>], hasRepetition: Bool) {
+    mutating func note(_ results: [Result<[UInt8], RPCStatus>], isLost: Bool) {
         guard results.count > 1, results.contains(where: { $0.failure == nil }) else { return }
         let codes = results.compactMap { $0.failure?.detail?.code }
         if codes.contains(RaftError.Code.overloaded.description) { splitCount += 1 }
         if codes.contains(RaftError.Code.outcomeUnknown.description) { cutCount += 1 }
-        if hasRepetition { repeatedCount += 1 }
+        if isLost { repeatedCount += 1 }
     }
 }

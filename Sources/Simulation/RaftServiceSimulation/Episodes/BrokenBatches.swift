@@ -16,15 +16,13 @@ struct BrokenBatches: Episode {
         restartHosts(with: narrow)
 
         let group = world.pick(world.groups)
-        let client = world.clients[group]
-        client.batchCounts = BatchCounts()
-        client.testsBatches = true
-        for _ in 0..<Self.maximumRoundCount where !client.batchCounts.hasAllCases { try cutBatch(in: group) }
-        world.say("\(client.batchCounts)")
-        guard client.batchCounts.hasAllCases else {
-            throw Violation(invariant: "M7", text: "the batches have not reached every case: \(client.batchCounts)")
+        world.calls.batchCounts = BatchCounts()
+        for _ in 0..<Self.maximumRoundCount where world.calls.batchCounts?.hasAllCases == false {
+            try cutBatch(in: group)
         }
-        client.testsBatches = false
+        if let counts = world.calls.batchCounts.take(), !counts.hasAllCases {
+            throw Violation(invariant: "M7", text: "the batches have not reached every case: \(counts)")
+        }
         restartHosts(with: usual)
     }
 
@@ -34,9 +32,12 @@ struct BrokenBatches: Episode {
     }
 
     private func cutBatch(in group: Int) throws {
-        let leader = try world.awaitLeader(of: group)
         let accounts = SimulatedBank.accounts[group]
-        for _ in 0..<70 { try world.pay(from: world.pick(accounts), [(.plain, world.pick(accounts))]) }
+        // The client sends batches only once it has a session, and knows the leader.
+        world.pay(from: accounts[0], [(.plain, accounts[0])])
+        try awaitAnswers(in: group)
+        let leader = try world.awaitLeader(of: group)
+        for _ in 0..<70 { world.pay(from: world.pick(accounts), [(.plain, world.pick(accounts))]) }
         world.run(for: .seconds(20)) { leader.raft.withStatus { $0.last.index > $0.commitIndex.advanced(by: 20) } }
         let middle = leader.status.commitIndex.advanced(by: world.pick([5, 6, 7, 15]))
         world.run(for: .seconds(2)) { leader.raft.withStatus { $0.commitIndex >= middle } }
@@ -44,8 +45,12 @@ struct BrokenBatches: Episode {
         world.isolate(world.host(leader.status.id))
         try world.pass(milliseconds: 4000)
         world.healNetwork()
+        try awaitAnswers(in: group)
+    }
+
+    private func awaitAnswers(in group: Int) throws {
         try world.wait("M7", within: .seconds(300)) {
-            world.clients[group].openCount == 0 ? nil : "the batches for group \(group) are not answered"
+            world.client.openCount(in: group) == 0 ? nil : "the batches for group \(group) are not answered"
         }
     }
 }

@@ -6,30 +6,23 @@ struct BrokenLinks: Episode {
         // M4: with one broken link every group has a majority, and its messages take the detour.
         let leaders = try world.groups.map { try world.awaitLeader(of: $0).status.id }
         let first = world.pick(leaders)
-        breakLink(from: first, to: leaders.first { $0 != first } ?? otherHost(than: first))
+        world.breakLink(from: first, to: leaders.first { $0 != first } ?? otherHost(than: first))
+        // Other hosts then relay the client's calls.
+        if world.hostsRelayCalls, world.chance(50) {
+            world.breakLink(from: CallNetwork.clientID, to: world.pick(leaders))
+        }
         try world.pass(milliseconds: 10_000)
         try Audit(world: world).drain()
 
         world.load = .low
         for _ in 0..<world.pick([0, 1, 2]) {
             let host = world.pick(world.hosts).id
-            breakLink(from: host, to: otherHost(than: host))
+            world.breakLink(from: host, to: otherHost(than: host))
         }
         // No check can know of a link that has only just broken.
         try world.pass(milliseconds: 8000)
-        let person = Operator(world: world)
-        let allowed = world.hosts.filter { person.refusal(ofStopping: $0) == nil }
-        guard !allowed.isEmpty else { return }
-        let host = world.pick(allowed)
-        try person.stop(host, isOrderly: world.chance(70))
-        host.start()
+        try Operator(world: world).restartAnyHost()
     }
 
     private func otherHost(than id: NodeID) -> NodeID { world.pick(world.hosts.filter { $0.id != id }).id }
-
-    private func breakLink(from caller: NodeID, to host: NodeID) {
-        let isOneWay = world.chance(40)
-        world.noteFault("host \(caller) cannot call host \(host)\(isOneWay ? "" : ", nor the other way")")
-        if isOneWay { world.wires.block(from: caller, to: host) } else { world.wires.cuts.insert([caller, host]) }
-    }
 }

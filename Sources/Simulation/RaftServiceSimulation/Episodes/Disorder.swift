@@ -50,7 +50,7 @@ struct Disorder: Episode {
             let groups = world.groups.filter { host.node(of: $0) != nil }
             host.crash(losingPower: true)
             try host.machine.withoutDisk {
-                host.start()
+                host.awaitStart()
                 for group in groups { move(group, from: host.id, to: host.id) }
                 try world.pass(milliseconds: 12_000)
                 host.crash(losingPower: true)

@@ -14,7 +14,7 @@ struct FaultyMigration: Episode {
 
         host.version += 1
         world.program.faultyMigration = host.version
-        host.start()
+        host.awaitStart()
         guard host.process == nil else {
             throw Violation(invariant: "E5", text: "host \(host.id) serves with a migration that will trap")
         }

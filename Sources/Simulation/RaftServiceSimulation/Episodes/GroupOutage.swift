@@ -13,14 +13,14 @@ struct GroupOutage: Episode {
         try world.pass(milliseconds: 3000)
         guard let source = alive.first, let destination = alive.last else { return }
         let sender = SimulatedBank.accounts[source][0]
-        let numbers = try world.pay(
+        let numbers = world.pay(
             from: sender,
             [(.plain, SimulatedBank.accounts[dead][0]), (.unlisted, SimulatedBank.accounts[destination][0])])
         world.load = .low
         try world.wait("M4") {
             let leader = world.host(try world.awaitLeader(of: source).status.id)
             let account = try Audit(world: world).state(of: source, on: leader)?[BankAccount.self, sender]
-            if account?.returned.contains(numbers[1]) == true || world.clients[source].refused.contains(numbers[1]) {
+            if account?.returned.contains(numbers[1]) == true || world.client.refused.contains(numbers[1]) {
                 return nil
             }
             return "the groups \(source) and \(destination) exchange no messages while group \(dead) is down"

@@ -59,7 +59,7 @@ struct LastingDefects: Episode {
             let isDeceptive = world.chance(40)
             host.replaceMachine()
             if isDeceptive { host.machine.hangingStartCount = .max }
-            host.start()
+            host.awaitStart()
             let files = host.machine.fileSystem
             if !isDeceptive { files.limitCapacity(files.byteCount + world.pick([0, 20_000])) }
         }
@@ -73,7 +73,7 @@ struct LastingDefects: Episode {
         world.noteFault("the decoder fails on host \(host.id)")
         host.machine.isExcused = true
         world.program.failingDecoder = host.id
-        try world.pay(from: world.pick(SimulatedBank.allAccounts), [(.plain, world.pick(SimulatedBank.allAccounts))])
+        world.pay(from: world.pick(SimulatedBank.allAccounts), [(.plain, world.pick(SimulatedBank.allAccounts))])
         try world.pass(milliseconds: 500)
         world.program.failingDecoder = nil
     }

@@ -34,8 +34,8 @@ struct ProgramTrap: Episode {
     }
 
     /// Sends the transfers at which the program traps, among correct ones, and returns their numbers.
-    private func send(trappingCount: Int, where strikes: @escaping (ServiceHost) -> Bool) throws -> [Int] {
-        let numbers = try world.pay(from: sender, Array(repeating: (.plain, receiver), count: trappingCount + 2))
+    private func send(trappingCount: Int, where strikes: @escaping (ServiceHost) -> Bool) -> [Int] {
+        let numbers = world.pay(from: sender, Array(repeating: (.plain, receiver), count: trappingCount + 2))
         let trapping = Array(numbers[1...trappingCount])
         for host in world.hosts { host.trapCount = 0 }
         world.program.trap = ProgramFaults.Trap(place: place, transfers: Set(trapping), strikes: strikes)
@@ -46,8 +46,8 @@ struct ProgramTrap: Episode {
     /// end of the hold.
     private func passOverWithoutHelp() throws {
         world.say("every build traps at a \(place) from \(sender) to \(receiver)")
-        let client = world.clients[SimulatedBank.group(of: sender)]
-        let numbers = try send(trappingCount: world.pick([1, 2])) { _ in true }
+        let client = world.client
+        let numbers = send(trappingCount: world.pick([1, 2])) { _ in true }
         try world.pass(milliseconds: 8000)
         try Audit(world: world, excusesParked: true).drain()
         let trapCounts = world.hosts.map(\.trapCount)
@@ -73,7 +73,7 @@ struct ProgramTrap: Episode {
         let one = world.pick(replicas)
         if bug == .inNewBuild { for host in replicas where host !== one { try deploy(newBuild, on: host) } }
         if bug == .correctedMidway { world.isolate(one) }
-        let number = try send(trappingCount: 1) { [newBuild, correctedBuild, one = one.id] host in
+        let number = send(trappingCount: 1) { [newBuild, correctedBuild, one = one.id] host in
             switch bug {
             case .everywhere, .correctedMidway: host.build < correctedBuild
             case .onOneHost: host.build < correctedBuild && host.id == one

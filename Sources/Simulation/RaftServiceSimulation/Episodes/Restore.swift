@@ -7,7 +7,10 @@ struct Restore: Episode {
 
     let world: ServiceWorld
 
-    func run() throws {
+    func run() throws { try run(without: nil, supersedes: false) }
+
+    /// - Parameter lost: a host that is cut off before the restore, and keeps running.
+    func run(without lost: ServiceHost?, supersedes: Bool) throws {
         let disk = SimulatedFileSystem()
         defer { disk.erase() }
         try disk.makeDirectory("/backups")
@@ -17,7 +20,14 @@ struct Restore: Episode {
         let earlier = world.ledger
         try backUp(to: disk)
         try world.pass(milliseconds: 100)
-        try restore(from: disk)
+        if let lost {
+            world.isolate(lost)
+            world.wires.cuts.insert([CallNetwork.clientID, lost.id])
+            lost.isOfOldGeneration = true
+            // Its answers so far would be taken for those of the restored service.
+            try world.pass(milliseconds: 100)
+        }
+        try restore(from: disk, on: world.hosts.filter { $0 !== lost }, supersedes: supersedes)
         world.ledger.restore(earlier)
         try world.pass(milliseconds: 5000)
     }
@@ -42,7 +52,7 @@ struct Restore: Episode {
         }
     }
 
-    private func collect(by process: ServiceHost.Process, to disk: SimulatedFileSystem) throws {
+    private func collect(by process: GroupServer<ServiceHost.Node>, to disk: SimulatedFileSystem) throws {
         world.say("host \(process.host.id) makes a backup")
         let collector = try GroupCollector(process.backups, Writer(world: world), id: world.random.next())
         var contents: [UInt8] = []
@@ -56,22 +66,23 @@ struct Restore: Episode {
     }
 
     /// The hosts that get no part of the backup join empty.
-    private func restore(from disk: SimulatedFileSystem) throws {
+    private func restore(from disk: SimulatedFileSystem, on hosts: [ServiceHost], supersedes: Bool) throws {
         guard let backup = try HostBackup(SavedSnapshot(Self.path, fileSystem: disk)) else {
             throw Violation(invariant: "M2", text: "the file is no backup of hosts")
         }
-        let first = world.hosts.prefix(world.pick([1, 3, 3, 6, 6]))
+        let first = hosts.prefix(world.pick([1, 3, 3, 6, 6]))
         world.say("the backup is restored on \(first.count) hosts")
-        for host in world.hosts { host.replaceMachine() }
+        for host in hosts { host.replaceMachine() }
         try world.beginGeneration()
         let members = try ClusterConfiguration(voters: first.map { .init(id: $0.id, address: "simulated:\($0.id)") })
         let restore = HostRestore(
-            backup, cluster: world.template.cluster, hosts: members, attempt: 1, Succession(supersedesSource: false))
+            backup, cluster: world.template.cluster, hosts: members, attempt: 1,
+            Succession(supersedesSource: supersedes))
         for host in first {
             _ = try restore.apply(
                 for: host.id, into: "/data", fileSystem: host.machine.fileSystem, using: &world.random)
         }
-        for host in world.hosts { host.start() }
+        for host in hosts { host.start() }
         world.load = .usual
     }
 }

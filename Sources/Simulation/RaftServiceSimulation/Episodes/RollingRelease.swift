@@ -10,6 +10,11 @@ struct RollingRelease: Episode {
         // Kubernetes and machine pools wait only for readiness.
         let asksBeforeStopping = world.chance(70)
         let replacesMachines = world.chance(30)
+        // Known fault: a group raises its version although hosts outside it still run the earlier release.
+        let isSafe = holdsVersion || world.hosts.count == SimulatedBank.replicaCount
+        if version > world.hosts[0].version, isSafe || world.provokesKnownFaults, world.chance(50) {
+            world.program.versionsWithNewReply.insert(version)
+        }
         for host in world.hosts.shuffled(using: &world.random) {
             try world.wait("O2") {
                 guard asksBeforeStopping else { return world.hosts.lazy.compactMap(person.unreadiness).first }

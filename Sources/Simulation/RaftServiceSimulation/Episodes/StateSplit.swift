@@ -23,7 +23,7 @@ struct StateSplit: Episode {
 
     /// The leadership moves while messages of raffles and of accounts share the routes.
     private func draw(from source: Raffle.Draw.Source, in group: Int) throws {
-        try world.pay(from: world.pick(SimulatedBank.accounts[group]), SimulatedBank.allAccounts.map { (.plain, $0) })
+        world.pay(from: world.pick(SimulatedBank.accounts[group]), SimulatedBank.allAccounts.map { (.plain, $0) })
         try RaffleClient(world: world).send(Raffle.Draw(source: source), to: world.pick(Raffle.ids[group]))
         try world.pass(milliseconds: world.pick([0, 20, 100]))
         if world.chance(50) { world.leader(of: group)?.raft.leadership.transfer { _ in } }

@@ -16,7 +16,7 @@ struct TrapDuringRepair: Episode {
         world.program.drawsWronglyOn = nil
 
         let sender = world.pick(SimulatedBank.accounts[group])
-        let transfers = try world.pay(from: sender, [(.plain, sender)])
+        let transfers = world.pay(from: sender, [(.plain, sender)])
         world.program.trap = ProgramFaults.Trap(place: .payment, transfers: Set(transfers)) { _ in true }
         try Audit(world: world).drain()
         world.program.trap = nil

@@ -6,6 +6,7 @@ struct BankAccount: ReplicatedActor, Equatable {
 
     static let kind = "account"
     static let messages: [any ActorMessage<Self>.Type] = [Pay.self, Credit.self, Thanks.self]
+    static let queries: [any ActorQuery<Self>.Type] = [Balance.self]
 
     var balance = 0
     var sent: [Int] = []
@@ -71,8 +72,10 @@ struct BankAccount: ReplicatedActor, Equatable {
             orders = try decoder.container(keyedBy: CodingKeys.self).decode([Order].self, forKey: .orders)
         }
 
-        func apply(to account: inout BankAccount, in context: inout BankAccount.Context) {
+        /// Returns the numbers of the transfers.
+        func apply(to account: inout BankAccount, in context: inout BankAccount.Context) -> [Int] {
             let program = SimulatedBank.world?.program
+            if program?.ignoresPayments == true { return orders.map(\.number) }
             for order in orders {
                 program?.reach(.payment, of: order.number)
                 if order.kind == .delayed {
@@ -84,6 +87,7 @@ struct BankAccount: ReplicatedActor, Equatable {
             for order in program?.arrange(orders) ?? orders where order.kind != .delayed {
                 account.send(order, in: &context)
             }
+            return orders.map(\.number)
         }
     }
 
@@ -92,14 +96,43 @@ struct BankAccount: ReplicatedActor, Equatable {
         let order: Order
         let requiredVersion: UInt32
 
-        /// Returns the version that its reply needs.
-        func apply(to account: inout BankAccount, in context: inout BankAccount.Context) -> UInt32 {
+        func apply(to account: inout BankAccount, in context: inout BankAccount.Context) -> Receipt {
             SimulatedBank.world?.program.reach(.credit, of: order.number)
             if order.kind == .announced { context.request(order.number) }
             account.balance += order.amount
             account.credited.append(order.number)
             if context.version < requiredVersion { account.premature.append(order.number) }
-            return context.version
+            let isNew = SimulatedBank.world?.program.versionsWithNewReply.contains(context.version) == true
+            return Receipt(requiredVersion: isNew ? 0 : context.version, form: isNew ? context.version : 0)
+        }
+    }
+
+    struct Receipt: Codable {
+        let requiredVersion: UInt32
+        /// Stands for the case of an enum that this version has added.
+        let form: UInt32
+
+        init(requiredVersion: UInt32, form: UInt32) {
+            self.requiredVersion = requiredVersion
+            self.form = form
+        }
+
+        init(from decoder: any Decoder) throws {
+            let fields = try decoder.container(keyedBy: CodingKeys.self)
+            requiredVersion = try fields.decode(UInt32.self, forKey: .requiredVersion)
+            form = try fields.decode(UInt32.self, forKey: .form)
+            guard form <= SimulatedBank.world?.program.version ?? .max else {
+                throw RaftError(.stateMachine, "this release lacks the reply of version \(form)")
+            }
+        }
+    }
+
+    struct Balance: ActorQuery {
+        static let name = "balance"
+
+        func answer(from account: BankAccount) -> Int {
+            SimulatedBank.world?.program.answerQuery()
+            return account.balance
         }
     }
 
@@ -108,9 +141,9 @@ struct BankAccount: ReplicatedActor, Equatable {
         let number: Int
         let requiredVersion: UInt32
 
-        init(_ request: Credit, reply: UInt32) {
+        init(_ request: Credit, reply: Receipt) {
             number = request.order.number
-            requiredVersion = reply
+            requiredVersion = reply.requiredVersion
         }
 
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) {

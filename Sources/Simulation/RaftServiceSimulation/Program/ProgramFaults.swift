@@ -31,6 +31,15 @@ final class ProgramFaults {
     var failingDecoder: NodeID?
     /// From this transfer on, the program sends in a loop over a `Set`, whose order differs each time.
     var firstUnorderedTransfer = Int.max
+    /// The host whose accounts ignore payments, as after a change of `apply` without a version.
+    var ignoresPaymentsOn: NodeID?
+    /// The versions that add a case to a reply, under `if context.version`. That is correct.
+    var versionsWithNewReply: Set<UInt32> = []
+    /// Whether effects wait for the outside world, and a query takes seconds. Both are correct.
+    var isPartnerSlow = false
+    var isNextQuerySlow = false
+    /// The number that the prizes of each draw have.
+    private var drawnNumbers: [UInt64: Int] = [:]
     private unowned let world: ServiceWorld
 
     init(_ world: ServiceWorld) { self.world = world }
@@ -48,14 +57,37 @@ final class ProgramFaults {
     }
 
     func migrate(to version: UInt32) {
-        if version == faultyMigration { world.startingHost?.trap() }
+        if version == faultyMigration, world.runningHost == nil { world.currentHost?.trap() }
     }
 
     func draw(from source: Raffle.Draw.Source) -> Int {
         switch source {
         case .clock: Int(world.random.next() % 1000)
-        case .build: (world.startingHost ?? world.runningHost)?.build ?? 0
+        case .build: world.currentHost?.build ?? 0
         case .host: drawsWronglyOn != nil && world.runningHost?.id == drawsWronglyOn ? 1 : 0
+        }
+    }
+
+    /// E7: the messages of a call are those that one replica has computed.
+    func receivePrize(of draw: UInt64, number: Int) {
+        guard let other = drawnNumbers.updateValue(number, forKey: draw), other != number else { return }
+        world.fail("E7", "one draw has sent prizes for the numbers \(other) and \(number)")
+    }
+
+    /// The version of the release whose code is running.
+    var version: UInt32 { world.currentHost?.version ?? 0 }
+    var ignoresPayments: Bool { ignoresPaymentsOn != nil && world.currentHost?.id == ignoresPaymentsOn }
+
+    func answerQuery() {
+        guard isNextQuerySlow, let host = world.runningHost, let tasks = host.platform?.tasks else { return }
+        let duration = world.time(upTo: 6000)
+        let end = TrapScope.prolong()
+        world.scheduler.current?.hang(nanoseconds: duration)
+        host.slowQueryCount += 1
+        isNextQuerySlow = false
+        tasks.later(duration) {
+            end()
+            host.slowQueryCount -= 1
         }
     }
 

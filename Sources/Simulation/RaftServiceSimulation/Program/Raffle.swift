@@ -7,10 +7,15 @@ struct Raffle: ReplicatedActor, Equatable {
 
     static let kind = "raffle"
     static let messages: [any ActorMessage<Self>.Type] = [Sell.self, Enter.self, Draw.self, Prize.self]
-    static let migrations = (1...8).map { version in
-        StateMigration<Self>(to: version) { raffle in
-            SimulatedBank.world?.program.migrate(to: version)
-            raffle.version = version
+    /// Each release adds one.
+    static var migrations: [StateMigration<Self>] {
+        let program = SimulatedBank.world?.program
+        return stride(from: 1, through: program?.version ?? 0, by: 1).map { version in
+            StateMigration<Self>(to: version) { raffle in
+                // The check of initial states cannot find a fault that depends on the data.
+                if raffle.pot > 0 { SimulatedBank.world?.program.migrate(to: version) }
+                raffle.version = version
+            }
         }
     }
 
@@ -78,17 +83,24 @@ struct Raffle: ReplicatedActor, Equatable {
 
         func apply(to raffle: inout Raffle, in context: inout Raffle.Context) {
             let number = SimulatedBank.world?.program.draw(from: source) ?? 0
+            let draw = context.random.next()
             raffle.pot += number
             for rank in 0..<(number % 4) {
-                context.send(Prize(), to: Raffle.allIDs[(number + 7 * rank) % Raffle.allIDs.count])
+                context.send(
+                    Prize(draw: draw, number: number), to: Raffle.allIDs[(number + 7 * rank) % Raffle.allIDs.count])
             }
         }
     }
 
     struct Prize: ActorMessage {
         static let name = "prize"
+        var draw: UInt64 = 0
+        var number = 0
 
-        func apply(to raffle: inout Raffle) { raffle.pot += 1 }
+        func apply(to raffle: inout Raffle) {
+            SimulatedBank.world?.program.receivePrize(of: draw, number: number)
+            raffle.pot += 1
+        }
     }
 
     /// It is not listed, so it cannot be delivered.

@@ -1,118 +1,130 @@
-/// Sends payments to one group, and repeats each until it has a final answer: in batches of a session, or alone with an
-/// idempotency key.
+/// The program on the clients' machine. It calls the service with an `ActorClient`, and tells the ledger what it hears.
 final class BankClient: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    private struct Payment {
-        let command: [UInt8]
-        let transfers: [Int]
-        /// Set if the payment is repeated although it was answered.
-        var firstReply: [UInt8]?
+    typealias Client = ActorClient<SimulatedBank>
+
+    /// Something that the program wants done, perhaps with several calls.
+    struct Request {
+        let group: Int
+        let since: Instant
+        var lastFailure: RaftClientError?
     }
 
-    /// The transfers whose payment was refused for good.
+    /// Longer than any outage of a run.
+    private static let longTimeout = Duration.seconds(1000)
+
+    /// The transfers whose payment was refused because of a hold.
     private(set) var refused: Set<Int> = []
-    var batchCounts = BatchCounts()
-    /// Whether it repeats answered payments in later batches, and waits until a leader that is cut off steps down.
-    var testsBatches = false
-    private let group: Int
+    private var requests: [Int: Request] = [:]
+    private var lastNumber = 0
     private unowned let world: ServiceWorld
-    private let lifetime = ProcessLifetime(node: SimulatedCalls.clientID)
-    private let calls: SimulatedCalls
-    private var session: SessionID?
-    private var lastSequence: UInt64 = 0
-    /// The unanswered payments of the session, by their sequence numbers.
-    private var unanswered: [UInt64: Payment] = [:]
-    private var isSending = false
-    private var keyedCount = 0
+    private let loop: SimulatedLoop
+    private let tasks: SimulatedTasks
+    private let client: Client
 
-    init(of group: Int, in world: ServiceWorld) throws {
-        self.group = group
+    init(in world: ServiceWorld) throws {
+        let lifetime = ProcessLifetime(node: CallNetwork.clientID)
         self.world = world
-        calls = try SimulatedCalls(from: lifetime, in: world)
+        loop = SimulatedLoop(
+            scheduler: world.scheduler, lifetime: lifetime, latency: 1000...20_000, seed: world.random.next())
+        tasks = SimulatedTasks(of: lifetime, on: loop, in: world)
+        let connector = ClientConnector(world: world, tasks: tasks, principal: world.teller)
+        let endpoints = world.addresses.valuesByKey.shuffled(using: &world.random)
+        client = try Client { [runtime = tasks.runtime] in
+            CallRouter(endpoints: endpoints, connector: connector, options: Client.Options().ofRouter, on: runtime)
+        }
     }
 
-    var openCount: Int { unanswered.count + keyedCount }
+    /// Oldest first.
+    var openRequests: [Request] { requests.valuesByKey }
+    func openCount(in group: Int) -> Int { requests.values.count { $0.group == group } }
 
     /// Gives up all calls.
-    func end() { lifetime.isAlive = false }
+    func end() {
+        tasks.start { [client] in await client.close() }
+        tasks.end()
+        loop.end()
+    }
 
-    func pay(_ orders: [BankAccount.Order], from sender: String, withKey: Bool) throws {
+    // MARK: Payments
+
+    /// Repeats a payment for as long as the client's errors say that this is safe, and no hold refuses it.
+    func pay(_ orders: [BankAccount.Order], from sender: String, withKey: Bool) {
+        let timeout = withKey ? nil : Self.longTimeout
+        insist(in: SimulatedBank.group(of: sender)) { [self] client in
+            do {
+                // A caller that has crashed repeats even what was answered.
+                repeat {
+                    try await send(orders, from: sender, withKey: withKey, timeout: timeout, by: client)
+                } while withKey && world.chance(20)
+            } catch let error as RaftClientError where error.reason == .held {
+                refused.formUnion(orders.map(\.number))
+            } catch let error as RaftClientError where error.code == .outcomeUnknown && !withKey {
+                world.say("the outcome of transfer \(orders[0].number) is unknown: \(error)")
+            }
+        }
+    }
+
+    /// Has a host make one call on behalf of this client. It ends with that host.
+    func pay(_ orders: [BankAccount.Order], from sender: String, through host: ServiceHost) {
+        guard let gateway = host.gateway, let tasks = host.platform?.tasks else { return }
+        let number = open(in: SimulatedBank.group(of: sender))
+        tasks.start { [self] in
+            try? await send(orders, from: sender, withKey: false, timeout: nil, by: gateway)
+            requests[number] = nil
+        }
+    }
+
+    private func send(
+        _ orders: [BankAccount.Order], from sender: String, withKey: Bool, timeout: Duration?, by client: Client
+    )
+        async throws
+    {
+        let account = client.actor(BankAccount.self, sender)
         let message = BankAccount.Pay(orders: orders)
-        let command =
-            withKey
-            ? try BankGroup.Command(message, to: sender, key: "\(orders[0].number)")
-            : try BankGroup.Command(message, to: sender)
-        var bytes: [UInt8] = []
-        command.encode(into: &bytes)
-        let payment = Payment(command: bytes, transfers: orders.map(\.number))
-        if withKey {
-            keyedCount += 1
-            return sendAlone(payment)
+        let reply =
+            try await withKey
+            ? account.send(message, key: "\(orders[0].number)", timeout: timeout)
+            : account.send(message, timeout: timeout)
+        guard reply == orders.map(\.number) else {
+            return world.fail("M7", "the payment of \(orders.map(\.number)) has got the reply to that of \(reply)")
         }
-        lastSequence += 1
-        unanswered[lastSequence] = payment
-        if !isSending { sendBatch() }
+        for number in reply { world.ledger.acknowledge(number) }
     }
 
-    private func sendAlone(_ payment: Payment) {
-        let request = ProposeRequest(command: payment.command, session: nil, forwards: world.chance(30))
-        calls.attempt(ClientMethods.propose, request.encoded(), in: group) { [self] answer in
-            // A caller that has crashed repeats even what was answered.
-            guard settle(payment, by: answer), !world.chance(20) else { return later { [self] in sendAlone(payment) } }
-            keyedCount -= 1
+    // MARK: Any call
+
+    /// Repeats `body` until it throws nothing. Returns the number of the request.
+    @discardableResult
+    func insist(in group: Int, _ body: @escaping @Sendable (Client) async throws -> Void) -> Int {
+        let number = open(in: group)
+        tasks.start { [self] in
+            defer { requests[number] = nil }
+            while true {
+                do { return try await body(client) } catch { requests[number]?.lastFailure = error as? RaftClientError }
+                guard tasks.lifetime.isAlive else { return }
+                try? await tasks.pause(.nanoseconds(world.time(upTo: 1000)))
+            }
         }
+        return number
     }
 
-    private func sendBatch() {
-        let batch = unanswered.sorted { $0.key < $1.key }
-        isSending = !batch.isEmpty
-        guard let lowest = batch.first?.key else { return }
-        guard let session else { return register() }
-        let request = ProposeBatchRequest(
-            commands: batch.map { $0.value.command[...] },
-            sessions: batch.map { SessionRequest(session: session, sequence: $0.key, lowestUnanswered: lowest) })
-        let timeout: Duration? = testsBatches ? .seconds(8) : nil
-        calls.attempt(ClientMethods.proposeBatch, request.encoded(), in: group, within: timeout) { [self] answer in
-            let results = (try? BatchResponse(decoding: answer.get()).results) ?? []
-            let hasRepetition = zip(batch, results).contains { $0.value.firstReply != nil && $1.failure == nil }
-            batchCounts.note(results, hasRepetition: hasRepetition)
-            for ((sequence, payment), result) in zip(batch, results) { receive(result, for: payment, sequence) }
-            later(sendBatch)
+    /// Nil once it is done.
+    func request(_ number: Int) -> Request? { requests[number] }
+
+    /// Runs until `body` has ended, and returns its error.
+    func failure(in group: Int, of body: @escaping @Sendable (Client) async throws -> Void) throws -> RaftClientError? {
+        let failure = Locked<RaftClientError?>(nil)
+        let number = insist(in: group) { client in
+            do { try await body(client) } catch let error as RaftClientError { failure.withLock { $0 = error } }
         }
+        try world.wait("M4") { request(number).map { _ in "a call for group \(group) outlasts its timeout" } }
+        return failure.withLock { $0 }
     }
 
-    private func receive(_ result: Result<[UInt8], RPCStatus>, for payment: Payment, _ sequence: UInt64) {
-        guard settle(payment, by: result) else { return calls.forgetLeader(of: group) }
-        let reply = try? result.get()
-        if let first = payment.firstReply, reply != first {
-            world.fail("M7", "command \(sequence) for group \(group) was answered with \(first), and then \(result)")
-        }
-        if testsBatches, reply != nil, world.chance(20) {
-            unanswered[sequence]?.firstReply = reply
-        } else {
-            unanswered[sequence] = nil
-        }
-    }
-
-    private func register() {
-        calls.attempt(ClientMethods.registerSession, RegisterSessionRequest().encoded(), in: group) { [self] answer in
-            session = try? RegisterSessionResponse(decoding: answer.get()).session
-            later(sendBatch)
-        }
-    }
-
-    /// Returns whether the answer is final.
-    private func settle(_ payment: Payment, by answer: Result<[UInt8], RPCStatus>) -> Bool {
-        guard let failure = answer.failure else {
-            for number in payment.transfers { world.ledger.acknowledge(number) }
-            return true
-        }
-        guard failure.detail?.code == RaftError.Code.invalidConfiguration.description else { return false }
-        refused.formUnion(payment.transfers)
-        return true
-    }
-
-    private func later(_ body: @escaping () -> Void) {
-        world.scheduler.schedule(after: world.time(upTo: 200), lifetime: lifetime, body)
+    private func open(in group: Int) -> Int {
+        lastNumber += 1
+        requests[lastNumber] = Request(group: group, since: tasks.now)
+        return lastNumber
     }
 }

@@ -5,10 +5,40 @@ internal import RaftAdminTool
 struct Operator {
     let world: ServiceWorld
 
+    /// What the hosts that answer say to `raft group list`.
+    private var lists: [GroupList] {
+        world.hosts.filter(\.machine.isAwake).compactMap(\.process).map {
+            GroupList(of: $0.host, $0.replicas, after: "")
+        }
+    }
+
+    var seesTrouble: Bool {
+        let lists = lists
+        return lists.count < world.hosts.count || lists.showsTrouble
+    }
+
     /// Nil if the host may stop.
-    func refusal(ofStopping host: ServiceHost) -> String? {
-        let answering = world.hosts.filter(\.machine.isAwake).compactMap(\.process)
-        return answering.map { GroupList(of: $0.host, $0.nodes, after: "") }.refusal(ofStopping: host.id)
+    func refusal(ofStopping host: ServiceHost) -> String? { lists.refusal(ofStopping: host.id) }
+
+    /// Stops and starts one of the hosts that may stop, if there is any.
+    func restartAnyHost() throws {
+        let allowed = world.hosts.filter { refusal(ofStopping: $0) == nil }
+        guard !allowed.isEmpty else { return }
+        let host = world.pick(allowed)
+        try stop(host, isOrderly: world.chance(70))
+        host.start()
+    }
+
+    /// Does what `raft member copies --all-groups` does.
+    func requireCopies(inZones count: Int) throws {
+        for group in world.groups {
+            try world.wait("O2") {
+                let leader = try world.awaitLeader(of: group)
+                if leader.status.configuration?.policy.durableZones == count { return nil }
+                leader.raft.change(.durableZones(count), ifUnchangedSince: nil, timeout: .seconds(2)) { _ in }
+                return "group \(group) does not accept copies in \(count) zones"
+            }
+        }
     }
 
     /// Nil if the host is ready.
@@ -28,7 +58,7 @@ struct Operator {
         world.noteFault("the operator stops host \(host.id)")
         host.startsAt = nil
         if isOrderly { host.stop() } else { host.halt() }
-        try world.wait("H4") { host.process == nil ? nil : "host \(host.id) does not stop" }
+        try world.wait("H4") { host.machine.lifetime == nil ? nil : "host \(host.id) does not stop" }
         for group in groups {
             try world.wait("O1", within: .seconds(40)) {
                 try commits(group)
@@ -37,7 +67,7 @@ struct Operator {
         }
     }
 
-    private func commits(_ group: Int) throws -> Bool {
+    func commits(_ group: Int) throws -> Bool {
         let command = try BankGroup.Command(BankAccount.Pay(orders: []), to: SimulatedBank.spareAccount(in: group))
         return try world.commits(command, in: group)
     }

@@ -4,9 +4,13 @@ struct RaffleClient {
 
     /// Repeats a message with its key until it is applied.
     func send(_ message: some ActorMessage<Raffle>, to id: String) throws {
-        let command = try BankGroup.Command(message, to: id, key: "\(world.random.next())")
-        try world.wait("E1") {
-            try world.commits(command, in: Raffle.group(of: id)) ? nil : "raffle \(id) takes no \(message)"
+        let key = "\(world.random.next())"
+        let number = world.client.insist(in: Raffle.group(of: id)) {
+            try await $0.actor(Raffle.self, id).send(message, key: key)
+        }
+        world.run(for: .seconds(120)) { world.client.request(number) == nil }
+        try world.wait("E1", within: .zero) {
+            world.client.request(number).map { "raffle \(id) takes no \(message): \($0)" }
         }
     }
 

@@ -1,6 +1,6 @@
 internal import RaftStorage
 
-/// A machine that runs the bank as `withActorHost` does, and a service manager that restarts it.
+/// A machine that runs the bank with `withActorHost`, and a service manager that restarts it.
 final class ServiceHost: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     typealias Node = ApplicationNode<BankGroup>
@@ -9,33 +9,39 @@ final class ServiceHost: @unchecked Sendable {
     /// What is wrong with a host until it is replaced.
     enum Defect: CaseIterable { case lost, hungDisk, smallDisk }
 
-    struct Process {
-        let lifetime: ProcessLifetime
-        let host: GroupHost<Machine>
-        let nodes: LocalReplicas<Node>
-        let backups: HostBackupService<Machine>
-        let forClients: ServiceTable
-        let forHosts: ServiceTable
+    /// The MiB that the process uses.
+    enum Memory: Int {
+        case enough = 100
+        case short = 850
+        case exhausted = 990
+
+        static let limit = 1000
     }
 
+    unowned let world: ServiceWorld
     let machine: SimulatedMachine<Machine, ServiceWorld>
-    let zone: String
-    /// The build and the version of the program at its next start.
+    /// The zone, and the build and the version of the program, at its next start.
+    var zone: String
     var build = 0
     var version: UInt32 = 0
     var holdsVersion = false
     /// It is not started before this time; for nil, not at all.
     var startsAt: Instant?
     var defect: Defect?
+    var memory = Memory.enough
+    /// Whether the other hosts were restored without it. The checks ignore its replicas.
+    var isOfOldGeneration = false
     var trapCount = 0
-    private(set) var traps: TrapLedger?
+    /// The attempts of effects, and the slow queries, that the process is running.
+    var effectCount = 0
+    var slowQueryCount = 0
+    /// Calls for a client, as the host does for those that use HTTP. Nil until all replicas have started.
+    private(set) var gateway: ActorClient<SimulatedBank>?
 
-    private unowned let world: ServiceWorld
-    private var lastProcess: Process?
+    private var lastPlatform: SimulatedPlatform?
+    /// Lets the program return.
+    private var endProgram: (() -> Void)?
     private var marksFile = MappedFile()
-    private var marks: ProcessMarks?
-    /// The last recorded state of each replica.
-    private var replayMarks: [Incarnation: ReplayMark] = [:]
     /// The file as it was at a trap; nil unless the process has just trapped.
     private var marksAtTrap: MappedFile?
 
@@ -46,10 +52,15 @@ final class ServiceHost: @unchecked Sendable {
     }
 
     var id: NodeID { machine.id }
-    var process: Process? { lastProcess?.lifetime.isAlive == true ? lastProcess : nil }
+    var platform: SimulatedPlatform? { lastPlatform?.lifetime.isAlive == true ? lastPlatform : nil }
+    /// Nil until the program has passed its check.
+    var process: GroupServer<Node>? {
+        platform?.resources?.isListening == true && !isOfOldGeneration ? platform?.server : nil
+    }
+    var traps: TrapLedger? { platform?.resources?.traps.withLock { $0 } }
     var hasTrapped: Bool { marksAtTrap != nil }
 
-    func node(of group: Int) -> Node? { process?.nodes[world.layout.names[group]] }
+    func node(of group: Int) -> Node? { process?.replicas[world.layout.names[group]] }
 
     // MARK: Starting
 
@@ -61,114 +72,86 @@ final class ServiceHost: @unchecked Sendable {
     func start() {
         guard machine.lifetime == nil else { return }
         startsAt = world.scheduler.now
-        var settings = world.settings
-        settings.zone = zone
-        machine.boot(
-            settings, hosts: world.addresses, configure: configure,
-            machine: { [layout = world.layout] in HostedApplication(BankGroup(index: layout.index(of: $0))) })
-        guard let host = machine.host, let lifetime = machine.lifetime else { return }
-        do {
-            try tryProgram(on: host)
-            guard !hasTrapped else { return crash(losingPower: false) }
-            lastProcess = try serve(host, lifetime)
-        } catch {
-            world.fail("H4", "host \(id) did not start: \(error)")
-        }
-    }
-
-    private var buildName: String { "\(build) \(version)" }
-
-    private func tryProgram(on host: GroupHost<Machine>) throws {
-        // The operator removes the file `applied`.
-        if world.program.replaysDifferently { replayMarks = [:] }
-        world.startingHost = self
-        defer { world.startingHost = nil }
-        try host.rehearse { replayCheck(of: $0) { _ in } }
-    }
-
-    private func replayCheck(of replica: Incarnation, save: @escaping @Sendable (ReplayMark) -> Void) -> ReplayCheck {
-        ReplayCheck(earlier: replayMarks[replica], build: buildName, fingerprint: StateFingerprint.of, save: save)
-    }
-
-    private func configure(_ configuration: inout Configuration) throws {
-        let file = TrapFile(in: "/data", fileSystem: machine.fileSystem)
-        let marks = ProcessMarks(marksFile.memory, owner: marksFile, build: buildName, boot: [1])
-        self.marks = marks
-        traps = TrapLedger(
-            try file.read(), build: buildName, applied: marks.applied, scopes: marks.scopes, lastEnd: marks.lastEnd,
-            seed: world.random.next()
-        ) {
-            (try? file.write($0)) != nil
-        }
-        configuration.environment.traps = traps
-        configuration.environment.applyMarks = marks.applying
-        configuration.applicationVersion = version
-        configuration.raisesClusterVersion = !holdsVersion
-    }
-
-    private func serve(_ host: GroupHost<Machine>, _ lifetime: ProcessLifetime) throws -> Process {
-        let calls = try SimulatedCalls(from: lifetime, in: world)
-        let router = BatchRouter(on: host, groups: world.layout.names, calls, seed: world.random.next())
-        let nodes = LocalReplicas<Node>(
-            makeClientLoop: { [unowned self] in machine.makeLoop(for: lifetime) },
-            makeNode: { [unowned self] plan throws(RaftError) in try makeNode(plan, router, lifetime) })
-        let audit = try AuditLog(nil, node: id, logger: machine.logger, timers: host.loop)
-        let rules = ClientRules(of: SimulatedBank.self, in: world.layout)
-        let clients = GroupClientService(
-            host, nodes, rules, calls: calls, waits: calls, audit: audit, timers: host.loop)
-        let backups = HostBackupService(host, calls) { nodes[$0]?.batchReceiver }
-        var forHosts = ServiceTable()
-        forHosts.register(HostMethods.inGroup, clients.serveHost)
-        if world.hostsRelayCalls { forHosts.register(HostMethods.relay, clients.serveRelayed) }
-        for method in backups.methods { forHosts.register(method, backups.serve) }
-        let holds = traps.map { SimulatedHolds($0, of: host, calls) }
-        if let holds { forHosts.register(SimulatedHolds.method, holds.serve) }
-        host.start(HostHooks(owner: nodes)) { holds?.run() }
-        return Process(
-            lifetime: lifetime, host: host, nodes: nodes, backups: backups, forClients: clients.table,
-            forHosts: forHosts)
-    }
-
-    private func makeNode(_ plan: ReplicaPlan<Machine>, _ router: BatchRouter, _ lifetime: ProcessLifetime)
-        throws(RaftError) -> Node
-    {
-        var configuration = plan.configuration
-        configuration.environment.replayCheck = replayCheck(of: plan.incarnation) {
-            [unowned self, replica = plan.incarnation] in
-            if !hasTrapped { replayMarks[replica] = $0 }
-        }
-        let node = try Node(
-            configuration, on: plan.loop,
-            wallClock: { [scheduler = world.scheduler] in
-                LeaderTime(sinceEpoch: .seconds(1_893_456_000) + scheduler.now)
-            },
-            logger: plan.logger, makeNode: plan.makeNode)
-        node.setTransport(router)
-        node.setPerformer(
-            EffectPerformer(maximumConcurrent: 4) { [unowned self] effect, id, _, ended in
-                world.scheduler.schedule(after: world.time(upTo: 50), lifetime: lifetime) { [self] in
-                    ended(perform(effect, id))
+        // The operator follows the advice of the refusal.
+        if world.program.replaysDifferently { try? machine.fileSystem.remove("/data/applied") }
+        let platform = SimulatedPlatform(on: self)
+        lastPlatform = platform
+        var configuration = world.settings
+        configuration.zone = zone
+        platform.tasks.start { [self, configuration, settings = settings(on: platform)] in
+            do {
+                try await withActorHost(
+                    SimulatedBank.self, settings, configuration, on: platform, logger: machine.logger
+                ) {
+                    try await self.runProgram(on: $0, platform)
                 }
-            })
-        return node
+            } catch {
+                if platform.lifetime.isAlive, !machine.isExcused { world.fail("H4", "host \(id) has failed: \(error)") }
+            }
+            platform.tasks.later(0) { [self] in end(losingPower: false) }
+        }
     }
 
-    private func perform(_ effect: BankGroup.Effect, _ id: EffectID) -> RaftError? {
-        guard !world.chance(10), let transfer = effect.value(of: BankAccount.self) else {
-            return RaftError(.unavailable, "the outside world does not answer")
+    /// Starts it, and runs until it listens or has ended.
+    func awaitStart() {
+        start()
+        world.run(for: .seconds(10)) { process != nil || machine.lifetime == nil }
+    }
+
+    private func settings(on platform: SimulatedPlatform) -> ProcessSettings {
+        var settings = ProcessSettings(.host, world.template)
+        settings.node.id = id
+        settings.node.applicationVersion = version
+        settings.node.raisesClusterVersion = !holdsVersion
+        settings.system = platform.system
+        settings.directory = "/data"
+        settings.hosts = world.addresses.filter { !machine.strangers.contains($0.key) }
+        settings.origin = .bootstrap
+        settings.rejoins = true
+        settings.maximumRejoinCount = 100
+        settings.maximumEffectCount = 4
+        settings.endsAfterHang = true
+        return settings
+    }
+
+    func openMarks(build: String) -> ProcessMarks {
+        ProcessMarks(marksFile.memory, owner: marksFile, build: build, boot: [1])
+    }
+
+    // MARK: The program
+
+    private func runProgram(on host: ActorHost<SimulatedBank>, _ platform: SimulatedPlatform) async throws {
+        guard let server = platform.server, !machine.isStopping else { return }
+        host.onEffect(of: BankAccount.self) { [self] transfer, _, key, _ in
+            try await announce(transfer, key: key, on: platform.tasks)
         }
-        if !world.ledger.announce(transfer, as: id) {
-            world.fail("M6", "the effect of transfer \(transfer) has two ids")
+        let connections = server.routers(over: HostMethods.relay)()
+        let client = try ActorClient<SimulatedBank> { [teller = world.teller] in connections.makeRouter(for: teller) }
+        gateway = client
+        await platform.tasks.wait(isCancellable: true) { done in endProgram = { done(()) } }
+        gateway = nil
+        await client.close()
+        await connections.close()
+    }
+
+    private func announce(_ transfer: Int, key: String, on tasks: SimulatedTasks) async throws {
+        guard tasks.lifetime.isAlive else { throw CancellationError() }
+        effectCount += 1
+        defer { effectCount -= 1 }
+        repeat { try await tasks.pause(.nanoseconds(world.time(upTo: 50))) } while world.program.isPartnerSlow
+        guard !world.chance(10) else { throw RaftError(.unavailable, "the outside world does not answer") }
+        if !isOfOldGeneration, !world.ledger.announce(transfer, as: key) {
+            world.fail("M6", "the effect of transfer \(transfer) has two keys")
         }
-        return nil
     }
 
     // MARK: Ending
 
     /// Stops in an orderly way.
     func stop() {
-        marks?.scopes.explainEnd()
-        machine.host?.makeLastSnapshots { [machine] in machine.stop() }
+        guard machine.lifetime != nil else { return }
+        machine.isStopping = true
+        if let end = endProgram.take() { end() }
     }
 
     /// Does what the signal handler does. An actor cannot be interrupted, so the event goes on, but nothing of it gets
@@ -186,9 +169,14 @@ final class ServiceHost: @unchecked Sendable {
     func crash(losingPower: Bool) {
         guard machine.lifetime != nil else { return }
         world.noteFault("host \(id) \(hasTrapped ? "traps" : losingPower ? "loses its power" : "is killed")")
-        machine.crash(losingPower: losingPower)
+        end(losingPower: losingPower)
+    }
+
+    private func end(losingPower: Bool) {
         marksFile = marksAtTrap.take() ?? MappedFile(copying: marksFile)
         if losingPower { marksFile = MappedFile() }
+        machine.crash(losingPower: losingPower)
+        slowQueryCount = 0
         if startsAt != nil { startsAt = world.scheduler.now + .nanoseconds(world.time(upTo: 400)) }
     }
 
@@ -207,7 +195,7 @@ final class ServiceHost: @unchecked Sendable {
         machine.hangingStartCount = 0
         machine.isExcused = false
         marksFile = MappedFile()
-        replayMarks = [:]
+        isOfOldGeneration = false
         defect = nil
     }
 }

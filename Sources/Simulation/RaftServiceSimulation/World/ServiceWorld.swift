@@ -25,13 +25,16 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     var settings = HostConfiguration()
     var ledger = BankLedger()
     var load = Load.none
-    /// How many calls and answers in 100 meet each kind of fault.
-    var mishaps = 0
+    /// Whether episodes also do what provokes the faults that are known, and not mended.
+    var provokesKnownFaults = false
     /// Hosts of 0.5.0 do not, so during an upgrade only the detour takes messages across a broken link.
     var hostsRelayCalls = true
     private(set) var hosts: [ServiceHost] = []
-    /// One for each group.
-    private(set) var clients: [BankClient] = []
+    /// The identity of the client.
+    let teller: Principal
+    private var clients: [BankClient] = []
+    private(set) lazy var calls = CallNetwork(self)
+    private lazy var silence = SilenceChecker(self)
     private(set) lazy var program = ProgramFaults(self)
     private(set) lazy var placement = PlacementChecker(self)
     private(set) var checker = HostChecker()
@@ -48,12 +51,11 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         say = { onLine?("\(scheduler.nanoseconds / 1_000_000) ms: \($0)") }
         random = RandomSource(seed: seed)
         wires = HostWires(scheduler, seed: random.next())
+        teller = try Principal(cluster: template.cluster, role: .client, name: "teller")
         template.snapshotPolicy = SnapshotPolicy(entryCount: pick([30, 300]), logBytes: nil)
         template.maximumKeptEntries = pick([0, 0, 100])
         template.sessionTimeout = .seconds(24 * 3600)
         template.replacesOutvotedState = true
-        template.environment.needsPorts = true
-        settings.layout = layout
         settings.replacesHostsAfter = .seconds(20)
         settings.maximumLogBytes = pick([32 << 10, 128 << 10])
         settings.restsIdleGroups = chance(80)
@@ -68,13 +70,15 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
             host.machine.crash(losingPower: false)
             host.machine.fileSystem.erase()
         }
+        client.end()
+        calls.checkSilence()
         scheduler.end()
     }
 
     /// Call it before a restore or a recovery. Sessions end there, and terms may be used again.
     func beginGeneration() throws {
-        for client in clients { client.end() }
-        clients = try groups.map { try BankClient(of: $0, in: self) }
+        clients.last?.end()
+        clients = [try BankClient(in: self)]
         checker = HostChecker()
         placement = PlacementChecker(self)
     }
@@ -86,14 +90,11 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     var soundHosts: [ServiceHost] { hosts.filter { $0.defect == nil } }
     func host(_ id: NodeID) -> ServiceHost { hosts[Int(id.rawValue) - 1] }
 
-    /// The host that is trying its program on its data, before it serves.
-    var startingHost: ServiceHost?
+    /// The host whose code is running in the current event.
+    var currentHost: ServiceHost? { scheduler.lastNode.flatMap { $0 == CallNetwork.clientID ? nil : host($0) } }
 
-    /// The serving host whose code is running in the current event.
-    var runningHost: ServiceHost? {
-        guard startingHost == nil, let host = scheduler.lastNode.map(host), host.process != nil else { return nil }
-        return host
-    }
+    /// The same, but nil while it tries its program on its data.
+    var runningHost: ServiceHost? { currentHost?.process == nil ? nil : currentHost }
 
     /// The one with the highest term, since a deposed leader may not know it yet.
     func leader(of group: Int) -> ServiceHost.Node? {
@@ -119,6 +120,12 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         wires.cuts.formUnion(hosts.filter { $0 !== host }.map { [host.id, $0.id] })
     }
 
+    func breakLink(from caller: NodeID, to host: NodeID) {
+        let isOneWay = chance(40)
+        noteFault("host \(caller) cannot call host \(host)\(isOneWay ? "" : ", nor the other way")")
+        if isOneWay { wires.block(from: caller, to: host) } else { wires.cuts.insert([caller, host]) }
+    }
+
     func healNetwork() {
         guard !wires.cuts.isEmpty || !wires.blocked.isEmpty else { return }
         noteFault("the network heals")
@@ -140,13 +147,20 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
 
     // MARK: Clients
 
+    var client: BankClient { clients[0] }
+
     /// Orders transfers with one message, and returns their numbers.
     @discardableResult
     func pay(
-        from sender: String, _ transfers: [(kind: BankAccount.Order.Kind, receiver: String)], withKey: Bool = false
-    ) throws -> [Int] {
+        from sender: String, _ transfers: [(kind: BankAccount.Order.Kind, receiver: String)], withKey: Bool = false,
+        through gateway: ServiceHost? = nil
+    ) -> [Int] {
         let orders = transfers.map { ledger.order($0, from: sender, to: $1, amount: 1 + Int(random.next() % 1000)) }
-        try clients[SimulatedBank.group(of: sender)].pay(orders, from: sender, withKey: withKey)
+        if let gateway {
+            client.pay(orders, from: sender, through: gateway)
+        } else {
+            client.pay(orders, from: sender, withKey: withKey)
+        }
         return orders.map(\.number)
     }
 
@@ -161,14 +175,18 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         return isCommitted == true
     }
 
-    private func payAtRandom() throws {
+    private func payAtRandom() {
         let kinds: [BankAccount.Order.Kind] = [
             .plain, .plain, .plain, .answered, .answered, .unlisted, .delayed, .announced,
         ]
         let sender = pick(SimulatedBank.allAccounts)
-        guard clients[SimulatedBank.group(of: sender)].openCount < 10 else { return }
-        let transfers = (0..<pick([1, 1, 3])).map { _ in (pick(kinds), pick(SimulatedBank.allAccounts)) }
-        try pay(from: sender, transfers, withKey: chance(30))
+        guard client.openCount(in: SimulatedBank.group(of: sender)) < 10 else { return }
+        let gateway = hostsRelayCalls && chance(15) ? pick(hosts) : nil
+        // The client puts so many calls into a batch.
+        for _ in 0..<(chance(4) ? 8 : 1) {
+            let transfers = (0..<pick([1, 1, 3])).map { _ in (pick(kinds), pick(SimulatedBank.allAccounts)) }
+            pay(from: sender, transfers, withKey: chance(30), through: gateway)
+        }
     }
 
     // MARK: Time
@@ -177,13 +195,13 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         scheduler.schedule(after: Self.tick.nanoseconds, tick)
         tickCount += 1
         for host in hosts { host.supervise() }
-        if random.next() % UInt64(.seconds(60) / Self.tick) < load.rawValue {
-            do { try payAtRandom() } catch { fail("M6", "a payment cannot be sent: \(error)") }
-        }
+        if random.next() % UInt64(.seconds(60) / Self.tick) < load.rawValue { payAtRandom() }
         guard tickCount % 5 == 0 else { return }
         wires.checkSilence()
+        calls.checkSilence()
+        if tickCount % 50 == 0 { silence.look() }
         placement.watchVoters()
-        checker.look(at: hosts.map(\.machine), in: self)
+        checker.look(at: hosts.filter { !$0.isOfOldGeneration }.map(\.machine), in: self)
         violation = violation ?? checker.violation
     }
 
@@ -191,7 +209,7 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     func run(for duration: Duration, until isDone: () -> Bool) {
         let end = scheduler.now + duration
         while violation == nil, scheduler.now < end, !isDone(), scheduler.step() {
-            if let id = scheduler.lastNode, host(id).hasTrapped { host(id).crash(losingPower: false) }
+            if let host = currentHost, host.hasTrapped { host.crash(losingPower: false) }
         }
     }
 

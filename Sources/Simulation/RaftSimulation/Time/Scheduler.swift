@@ -41,7 +41,7 @@ public final class Scheduler: @unchecked Sendable {
     /// The time since the start of the simulation, in nanoseconds. It starts at one second.
     @exclusivity(unchecked) package private(set) var nanoseconds: Int64 = 1_000_000_000
     /// The loop that is running at the moment.
-    fileprivate(set) var current: SimulatedLoop?
+    package fileprivate(set) var current: SimulatedLoop?
     /// The number of events so far.
     @exclusivity(unchecked) public private(set) var eventCount = 0
     /// The node that ran in the last event, or nil if only the simulation did.

@@ -88,6 +88,14 @@ extension GroupTable {
 extension [GroupList] {
     /// What `raft member may-stop` says about a host after these answers; nil if it may stop.
     package func refusal(ofStopping id: NodeID) -> String? {
-        GroupTable(map { ("host \($0.host)", .success($0)) }).refusal(ofStopping: [id])
+        table.refusal(ofStopping: [id])
     }
+
+    /// Whether `raft group list` shows a problem of a host, a link or a group after these answers.
+    package var showsTrouble: Bool {
+        let table = table
+        return contains { $0.problem != nil } || !table.brokenLinks.isEmpty || table.rows.contains { $0.problem != nil }
+    }
+
+    private var table: GroupTable { GroupTable(map { ("host \($0.host)", .success($0)) }) }
 }

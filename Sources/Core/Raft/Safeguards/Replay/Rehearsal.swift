@@ -23,12 +23,10 @@ package struct Rehearsal<Machine: StateMachine> {
     }
 
     /// - Parameters:
-    ///   - check: that of the coming start. Nothing happens if this program has made its mark, because a program that has run
-    ///     must be able to start again.
+    ///   - check: that of the coming start.
     ///   - machine: returns the state before the first command.
     /// - Throws: if the program must not start. Damage is no reason: the start itself deals with that.
-    package func run(after check: ReplayCheck, machine: () throws -> sending Machine) throws(RaftError) {
-        guard Machine.machineHooks != nil, !check.isOfSameProgram(version: settings.applicationVersion) else { return }
+    func run(after check: ReplayCheck, machine: () throws -> sending Machine) throws(RaftError) {
         do {
             try replayRecentEntries(after: check, machine: machine)
             // The entries beyond the mark may be uncommitted, or may trap in every build.

@@ -136,6 +136,19 @@ package final class TrapScope: Sendable {
         WakeupBatch.flush()
         return true
     }
+
+    /// Lets the ``HangWatch`` see the calling code until the result is called. Simulated code cannot take time otherwise.
+    package static func prolong() -> () -> Void {
+        guard let scope = ofCaller else { return {} }
+        let finding = scope.finding
+        let copy = TrapScope(scope.traps, blocksReplica: scope.blocksReplica) { finding }
+        let running = scope.traps.ledger.hangs.running
+        running.withLock { $0[ObjectIdentifier(copy)] = copy }
+        return {
+            copy.end()
+            running.withLock { $0[ObjectIdentifier(copy)] = nil }
+        }
+    }
 }
 
 extension Trap {
