@@ -19,7 +19,11 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let service = RunKind(.calm, "service")
     package static let links = RunKind(.calm, "links")
     package static let mistakes = RunKind(.calm, "mistakes")
-    private static let campaigns = [hosts, repairs, service, placement, traps, messages, links, mistakes]
+    package static let operations = RunKind(.calm, "operations")
+    package static let unmended = RunKind(.calm, "unmended")
+    private static let campaigns = [
+        hosts, repairs, service, placement, traps, messages, links, mistakes, operations, unmended,
+    ]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }
         + [application, batches] + campaigns

@@ -1,9 +1,18 @@
-/// Runs a bank of actors on three to six hosts, with the code that ships. The same seed gives the same run.
+/// Runs a bank of actors on three to seven hosts, with the code that ships. The same seed gives the same run.
 ///
 /// Clients' batches, keys, timers, effects, delivery between actors and the planner work all the time. A run is a series of
 /// random episodes on top of that, such as a trap, a restore or a rolling release. After each one, a ledger that knows only
 /// what the clients have ordered judges all accounts. docs/internals/invariants.md lists the checks.
 package struct ServiceSimulation {
+    /// What happens to a correct program in production.
+    private static var ofOperations: [any Episode.Type] {
+        [
+            PassingFaults.self, RollingRelease.self, RepeatedKills.self, RepeatedKills.self, LackOfMemory.self,
+            FillingDisks.self,
+            ChangedZone.self, JoinBehindBrokenLink.self, ReturningHost.self, DamagedDirectory.self,
+        ]
+    }
+
     private let world: ServiceWorld
     private let focus: RunKind
 
@@ -11,7 +20,7 @@ package struct ServiceSimulation {
     package init(seed: UInt64, focus: RunKind = .service, onLine: (@Sendable (String) -> Void)? = nil) throws {
         self.focus = focus
         world = try ServiceWorld(
-            seed: seed, hostCounts: focus == .placement ? [4, 5] : [3, 3, 4, 5, 5, 6], onLine: onLine)
+            seed: seed, hostCounts: focus == .placement ? [4, 5] : [3, 3, 4, 5, 5, 6, 7], onLine: onLine)
     }
 
     /// - Throws: a `Violation`.
@@ -20,6 +29,7 @@ package struct ServiceSimulation {
     func run(_ episodes: [any Episode.Type]) throws -> SimulationReport {
         defer { world.end() }
         if focus == .links { world.hostsRelayCalls = world.seed % 2 == 1 }
+        world.provokesKnownFaults = focus == .unmended
         try SimulatedBank.$world.withValue(world) {
             try begin()
             for episode in episodes {
@@ -27,9 +37,16 @@ package struct ServiceSimulation {
                 world.say("episode: \(episode)")
                 world.load = .usual
                 world.calls.mishaps = world.pick([0, 3, 10])
+                // An earlier bug may have left holds.
+                let isCorrect =
+                    Self.ofOperations.contains { $0 == episode }
+                    && !world.hosts.contains { $0.traps?.isHolding == true }
                 try episode.init(world: world).run()
+                if isCorrect { try FullService(world: world).check() }
                 try Audit(world: world).run()
             }
+            // Known fault: the repair of a divergence hides it.
+            if world.provokesKnownFaults, world.chance(30) { try DivergentAccounts(world: world).run() }
         }
         let count = world.ledger.transfers.count(where: \.isAcknowledged)
         return SimulationReport(
@@ -50,10 +67,11 @@ package struct ServiceSimulation {
         case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
         case .mistakes: return (0..<3).map { _ in world.pick(ofMistakes) }
+        case .operations, .unmended: return (0..<3).map { _ in world.pick(Self.ofOperations) }
         case .messages: return [world.pick(ofMessages), Restore.self] + last
         default:
             let all =
-                ofMessages + ofMistakes + [
+                ofMessages + ofMistakes + Self.ofOperations + [
                     ProgramTrap.self, ProgramTrap.self, BrokenLinks.self, Disorder.self, LastingDefects.self,
                     BrokenBatches.self,
                 ]
@@ -65,7 +83,7 @@ package struct ServiceSimulation {
     private func begin() throws {
         let beginsWithOldRules = world.chance(25)
         for host in world.hosts { host.holdsVersion = beginsWithOldRules }
-        let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 6, 6]))
+        let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 7, 7]))
         for host in first {
             host.machine.strangers = Set(world.hosts.dropFirst(first.count).map(\.id))
             host.start()

@@ -3,6 +3,7 @@ final class PlacementChecker {
     private struct Voters {
         let entry: LogIndex
         let ids: [NodeID]
+        let members: ClusterConfiguration
     }
 
     private unowned let world: ServiceWorld
@@ -62,20 +63,26 @@ final class PlacementChecker {
     /// H13: a group that can lose another voter still can after the planner has changed its voters.
     func watchVoters() {
         for group in world.groups {
-            let old = voters[group]
+            let earlier = voters[group]
             guard let leader = world.leader(of: group),
-                leader.raft.withStatus({ $0.configurationID.index > old?.entry ?? 0 }),
+                leader.raft.withStatus({ $0.configurationID.index > earlier?.entry ?? 0 }),
                 let members = leader.status.configuration, let new = members.voterSets.last
             else { continue }
-            voters[group] = Voters(entry: leader.status.configurationID.index, ids: new)
-            guard let old = old?.ids, old != new, world.scheduler.now >= world.calmFrom, world.wires.cuts.isEmpty,
+            voters[group] = Voters(entry: leader.status.configurationID.index, ids: new, members: members)
+            guard let old = earlier?.ids, old != new, world.scheduler.now >= world.calmFrom, world.wires.cuts.isEmpty,
                 world.wires.blocked.isEmpty,
                 !(old + new).contains(where: { world.host($0).defect == .smallDisk })
             else { continue }
-            func spareCount(_ ids: [NodeID]) -> Int {
-                ids.count { isHealthy($0, in: group, members) } - ids.count / 2 - 1
+            // A host that has lost its data may already be a learner again, but it was no healthy voter.
+            let replaced = old.filter { id in
+                guard let before = earlier?.members.member(id)?.incarnation, let now = members.member(id)?.incarnation
+                else { return false }
+                return before != now
             }
-            if spareCount(new) < min(spareCount(old), 1) {
+            func spareCount(_ ids: [NodeID], without lost: [NodeID] = []) -> Int {
+                ids.count { !lost.contains($0) && isHealthy($0, in: group, members) } - ids.count / 2 - 1
+            }
+            if spareCount(new) < min(spareCount(old, without: replaced), 1) {
                 world.fail(
                     "H13", "group \(group) has gone from the voters \(old) to \(new), and can lose fewer of them")
             }
