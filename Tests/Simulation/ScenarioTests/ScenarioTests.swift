@@ -43,6 +43,7 @@ struct ScenarioTests {
         return [
             "ack-of-other-term": "in scenarios no answer outlives its link; found by RegressionTests",
             "round-of-other-term": "in scenarios no answer outlives its link; found by RegressionTests",
+            "batch-results-reversed": "a scenario has no client that sends batches; found by keyvalue runs",
             "apply-after-failure": "the state machine of a scenario does not fail; found by ApplierTests",
             "damage-is-the-end": "no scenario flips bits; found by LogRecoveryTests",
             "suspect-end-is-torn": "no scenario flips bits; found by TornTailTests",

@@ -44,7 +44,34 @@ package struct DeclaredMutant: Sendable, Hashable {
     }
 
     package static let all =
-        ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps + ofMessages + ofMistakes
+        ofRaft + ofAddedRules + ofApplications + ofHosts + ofRepairs + ofTraps + ofMessages + ofMistakes + ofAssembly
+
+    private static let ofAssembly: [DeclaredMutant] = [
+        .init(
+            "85.1", "lost-batch-sent-anew", "The calls of a batch whose answer is lost get new numbers",
+            from: "the rule for batches", in: "RaftRouting/Batches/BatchAttempt", profile: .service),
+        .init(
+            "85.2", "batch-results-reversed", "The callers of a batch get each other's results",
+            from: "the rule for batches", in: "RaftRouting/Batches/BatchAttempt", profile: .keyvalue),
+        .init(
+            "86.1", "memory-level-unpublished", "Hosts that lack memory accept everything",
+            from: "the rule for memory", in: "RaftEmbedding/Groups/MemoryMonitor", profile: .operations),
+        .init(
+            "86.2", "memory-stays-short", "A lack of memory never ends",
+            from: "the rule for memory", in: "RaftEmbedding/Groups/MemoryMonitor", profile: .operations),
+        .init(
+            "86.3", "status-hides-memory", "A group that refuses messages for lack of memory looks sound",
+            from: "release 0.6.0", in: "RaftEmbedding/Groups/GroupList+Hosts", profile: .operations),
+        .init(
+            "87.1", "damaged-host-needs-no-leader", "A damaged host sets aside data that a group still needs",
+            from: "the rule for rejoining", in: "RaftGroups/Host/DamagedHost", profile: .operations),
+        .init(
+            "88.1", "relay-ignores-generation", "A restored service applies calls from a host of the old one",
+            from: "the rule for generations", in: "RaftEmbedding/Groups/GroupClientService", profile: .operations),
+        .init(
+            "89.1", "record-ends-within-entry", "The messages of one call come from two replicas",
+            from: "the rule for messages", in: "RaftApplication/Delivery/UnloggedMessages", profile: .mistakes),
+    ]
 
     private static let ofMistakes: [DeclaredMutant] = [
         .init(
