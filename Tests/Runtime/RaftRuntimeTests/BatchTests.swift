@@ -378,7 +378,7 @@ struct BatchTests {
         var rules = ClientRules<Group>()
         rules.allowActors()
         try await withApplicationHost(
-            settings, HostOptions().configuration, rules, lab.logger, application: { _ in Group() },
+            settings, HostOptions().configuration, on: TLSPlatform(), rules, lab.logger, application: { _ in Group() },
             { host in
                 try await host.create("a", on: [1], timeout: patience)
                 let node = try host.group("a").raft
