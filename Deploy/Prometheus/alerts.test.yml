@@ -272,6 +272,17 @@ tests:
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="a",job="raft",kind="node",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftCertificateReloadFails",alertstate="firing",instance="a",job="raft",severity="warning"}', value: 1 }
 
+  - name: One member cannot use a revocation list
+    interval: 1m
+    input_series:
+      - { series: 'raft_certificate_skipped_lists{job="raft",instance="a"}', values: "1x5" }
+      - { series: 'raft_certificate_skipped_lists{job="raft",instance="b"}', values: "0x5" }
+    promql_expr_test:
+      - expr: ALERTS{alertname="RaftRevocationListSkipped"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftRevocationListSkipped",alertstate="firing",instance="a",job="raft",severity="critical"}', value: 1 }
+
   - name: Short-lived certificates and lists alert only at the end of their lifetime
     interval: 1m
     input_series:

@@ -234,6 +234,13 @@ groups:
           summary: "{{ $labels.instance }} cannot use its new certificate files"
           description: "It continues with the old ones until they expire. `raft status` says what is wrong with the new ones."
 
+      - alert: RaftRevocationListSkipped
+        expr: raft_certificate_skipped_lists > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A revocation list of {{ $labels.instance }} does not count"
+          description: "The member may admit the certificates in that list. Its log and `raft status` name the file and the remedy."
+
       - alert: RaftWorkWaits
         expr: sum by (job) (raft_parked_messages + raft_held_timers + raft_held_effects) > 0
         for: 5m

@@ -46,9 +46,7 @@ public struct CertificateCheck: Sendable {
     public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
         var reading = TLSReading(files, readsPair: false)
         var revocations = RevocationSet()
-        // An intermediate in the certificate's file may have signed a list.
-        let presented = (try? SecureFile.read(certificate, .certificate)) ?? []
-        reading.merge(with: &revocations, and: keptLists + [UInt8(ascii: "\n")] + presented)
+        reading.merge(with: &revocations, and: keptLists)
         let contents = try reading.complete()
         let authorities = contents.authorities
         let chain: [X509Certificate]
@@ -76,7 +74,7 @@ public struct CertificateCheck: Sendable {
                 side == .client ? "may be used by a client" : "may be used by a server",
                 refusal.flatMap { $0.code == X509_V_ERR_INVALID_PURPOSE ? $0.text : nil })
         }
-        if contents.lists != nil || !revocations.serials.isEmpty {
+        if contents.lists != nil || !revocations.isEmpty {
             let strict = try TrustStore(authorities, lists: contents.currentLists, revocation)
             // Problems that exist without revocation lists are already reported.
             let refusal = origin == nil ? strict.refusal(of: leaf, chain: above, as: nil) : nil
@@ -127,7 +125,12 @@ public struct CertificateCheck: Sendable {
     }
 
     /// The warnings that a node with these files would log.
-    package var warnings: [String] { withoutLists.map { Identities(files, $0).warnings } ?? [] }
+    package var warnings: [String] {
+        var reading = TLSReading(files, readsPair: false)
+        var revocations = RevocationSet()
+        reading.merge(with: &revocations)
+        return (withoutLists.map { Identities(files, $0).warnings } ?? []) + revocations.skippedLists
+    }
 
     private var files: TLSFiles {
         var files = TLSFiles(certificate: "", key: "", ca: ca, crl: crl, revocation: revocation)

@@ -123,6 +123,8 @@ final class RevocationList: @unchecked Sendable {
             && isLater(than: other) && !isPartial && !other.isPartial
     }
 
+    func isSame(as other: RevocationList) -> Bool { X509_CRL_match(pointer, other.pointer) == 0 }
+
     func isLater(than other: RevocationList) -> Bool { (lastUpdate, number) > (other.lastUpdate, other.number) }
 
     private var isPartial: Bool {

@@ -1,4 +1,4 @@
-/// Decides what is revoked for good, for handshakes, the status and the tools.
+/// Decides what is revoked for good, for handshakes, forwarded calls, the status and the tools.
 ///
 /// A certificate is revoked once any list that its authority has signed names it, other than as on hold. A hold lasts only
 /// while the list is in use for ``TLSFiles/crl``, so ``TrustStore`` applies it.
@@ -10,6 +10,9 @@ struct RevocationSet: Sendable {
 
     private(set) var serials = RevokedSerials()
     var shared = SharedLists()
+    var unverified = UnverifiedLists()
+    /// Names each list in this side's files that cannot count.
+    var skippedLists: [String] = []
     /// The names of the signers of which a list was refused.
     private(set) var fullSigners: Set<String> = []
 
@@ -60,11 +63,18 @@ struct RevocationSet: Sendable {
         "the revocation list of \(list.issuer) is in use, but too long to pass on; copy it to each member's --crl"
     }
 
+    var isEmpty: Bool { serials.isEmpty && unverified.isEmpty }
+
+    /// - Parameter issuer: the next certificate of the chain; nil if another member has verified it.
+    func revokes(_ link: ChainLink, issuedBy issuer: X509Certificate?) -> Bool {
+        serials.contains(link.id) || unverified.revokes(link, issuedBy: issuer)
+    }
+
     /// - Parameter chain: a verified chain, from the leaf upwards.
     func refusal(of chain: [X509Certificate]) -> TrustStore.Refusal? {
-        guard !serials.isEmpty, let place = CertificateID.all(in: chain).firstIndex(where: serials.contains) else {
-            return nil
-        }
-        return TrustStore.revocation(of: chain[place])
+        guard !isEmpty else { return nil }
+        let links = ChainLink.all(in: chain)
+        let place = links.indices.first { revokes(links[$0], issuedBy: chain[$0 + 1]) }
+        return place.map { TrustStore.revocation(of: chain[$0]) }
     }
 }

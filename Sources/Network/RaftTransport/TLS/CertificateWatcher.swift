@@ -94,7 +94,7 @@ public final class CertificateWatcher: Sendable {
     }
 
     private func logNewWarnings() {
-        let warnings = tls.current.identities.warnings
+        let warnings = tls.current.identities.warnings + tls.revocations.withLock { $0.skippedLists }
         let logged = state.withLock { exchange(&$0.loggedWarnings, with: warnings) }
         for warning in warnings where !logged.contains(warning) { logger.warning("\(warning)") }
     }

@@ -98,7 +98,8 @@ public final class TLSContext: Sendable {
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
             droppedCount: state.droppedCount,
             ownRevocation: state.material.ownRevocation ?? known.refusal(of: state.material.chain)?.text,
-            warnings: state.material.identities.warnings + limits,
+            warnings: state.material.identities.warnings + limits + known.skippedLists.abridged(to: 4),
+            skippedListCount: known.skippedLists.count,
             validities: Validity.relevant(state.material.validities, now: UTC.now),
             chain: CertificateID.all(in: state.material.chain))
     }
@@ -249,6 +250,8 @@ public struct TLSStatus: Hashable, Sendable {
     public var ownRevocation: String?
     /// Settings that work, but trust more or less than the operator may think.
     package var warnings: [String] = []
+    /// The number of warnings about revocation lists that cannot count.
+    package var skippedListCount = 0
     /// Everything whose expiry matters: this side's chain, the authorities and the lists.
     package var validities: [Validity] = []
     /// The certificates whose revocation would shut this side out.

@@ -18,18 +18,25 @@ struct TLSReading {
     var listDates: [Int64] { changedLists.map(\.lastUpdate) }
     private var changedLists: [RevocationList] = []
     private var listsInCAFile: [RevocationList] = []
+    private var unreadableLists: [String] = []
+    private var isCAFileWhole = false
+    private let files: TLSFiles
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
+        self.files = files
         contents = old
         if readsPair {
             read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
         }
         var bytes: [UInt8] = []
+        let problemCount = problems.count
         read(files.ca) { new throws(RaftError) in
             bytes = try SecureFile.read(files.ca, .authority)
             new.authorities = try X509Certificate.all(in: bytes, path: files.ca, .authority)
         }
         listsInCAFile = RevocationList.embedded(in: bytes)
+        unreadableLists = SkippedLists.unreadable(inCAFile: files.ca, bytes, readCount: listsInCAFile.count)
+        isCAFileWhole = problems.count == problemCount && unreadableLists.isEmpty
         if let path = files.crl { readLists(path, after: old) }
         if let file = files.identities { readRules(file, after: old) }
     }
@@ -39,9 +46,24 @@ struct TLSReading {
         let valid = changedLists.filter { $0.lastUpdate <= UTC.now }
         // An authority may have arrived after its list.
         let inUse = (contents.lists?.all ?? []).filter { list in !valid.contains { $0 === list } }
-        revocations.add(
-            valid + inUse + listsInCAFile + RevocationList.embedded(in: kept),
-            signedBy: ListSigners(contents.signers, and: kept, revocations.shared.text))
+        let keptLists = RevocationList.embedded(in: kept)
+        let signers = ListSigners(contents.signers, and: kept, revocations.shared.text)
+        revocations.add(valid + inUse + listsInCAFile + keptLists, signedBy: signers)
+
+        func unverified(_ lists: [RevocationList]) -> [RevocationList] {
+            lists.filter { signers.signer(of: $0) == nil }
+        }
+        let ofCAFile = unverified(listsInCAFile)
+        let ofListFile = unverified(valid + inUse)
+        // A file that is half written must not reinstate a certificate.
+        if isCAFileWhole { revocations.unverified.removeAll(from: .caFile) }
+        revocations.unverified.removeAll(from: .listFile)
+        revocations.unverified.add(ofCAFile, from: .caFile)
+        revocations.unverified.add(ofListFile, from: .listFile)
+        revocations.unverified.add(unverified(keptLists), from: .kept)
+        revocations.skippedLists =
+            unreadableLists + SkippedLists.wronglySigned(ofCAFile, in: files.ca, authorities: contents.authorities)
+            + SkippedLists.wronglySigned(ofListFile, in: files.crl ?? "", authorities: contents.authorities)
         contents.renewals = revocations.shared.entries.map(\.list)
     }
 

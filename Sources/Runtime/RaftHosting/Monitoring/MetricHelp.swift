@@ -89,6 +89,7 @@ enum MetricHelp {
         "raft_certificate_not_after_seconds": "When a certificate or a revocation list expires, since 1970.",
         "raft_certificate_reloads": "How often the certificate files were loaded again.",
         "raft_certificate_reload_failures": "How often loading the certificate files has failed.",
+        "raft_certificate_skipped_lists": "The warnings about revocation lists that cannot count.",
         "raft_certificate_dropped_connections":
             "The connections that ended because their certificate was no longer accepted.",
         "raft_refused_connections_total": "The refused connections, by the rule that they broke.",

@@ -10,7 +10,7 @@ final class ServerMetrics: Sendable {
     /// Nil for a host of many groups.
     private let node: NodeMetrics?
     private let syncs: CoreMetrics.Timer
-    private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, dropped: Meter
+    private let logBytes, diskBytes, freeDiskBytes, connections, reloads, failedReloads, skippedLists, dropped: Meter
     private let backupInterval, backupAge, backupCount, backupFails: Meter
     private let requestMemory, answerMemory, memoryLimit: Meter
     private let start: Int64
@@ -39,6 +39,7 @@ final class ServerMetrics: Sendable {
         memoryLimit = meter("client_memory_limit_bytes")
         reloads = meter("certificate_reloads")
         failedReloads = meter("certificate_reload_failures")
+        skippedLists = meter("certificate_skipped_lists")
         dropped = meter("certificate_dropped_connections")
         certificate = Validity.Kind.allCases.map(\.rawValue).map { kind in
             (
@@ -115,6 +116,7 @@ final class ServerMetrics: Sendable {
         connections.set(connectionCount)
         reloads.set(tls.reloadCount)
         failedReloads.set(tls.failureCount)
+        skippedLists.set(tls.skippedListCount)
         dropped.set(tls.droppedCount)
         for (meters, kind) in zip(certificate, Validity.Kind.allCases) {
             let end = tls.end(of: kind)

@@ -60,6 +60,7 @@ final class NodeCertificates: Sendable {
         }
         status.chain += other.chain
         status.revokedCount += other.revokedCount
+        status.skippedListCount += other.skippedListCount
         status.reloadCount += other.reloadCount
         status.failureCount += other.failureCount
         status.droppedCount += other.droppedCount

@@ -112,8 +112,11 @@ struct RevocationPropertyTests {
             let refused = Set(chains.indices.filter { set.refusal(of: chains[$0]) != nil })
             try #require(refused.isSuperset(of: member.revoked), "step \(number), \(step), has lost a revocation")
             try #require(refused.isSubset(of: editions.flatMap(\.revoked)), "step \(number), \(step), has invented one")
-            // A list in a file also counts once its authority arrives.
-            member.revoked = refused
+            // A list in a file also counts once its authority arrives. Until then no handshake verifies such a chain.
+            for caller in refused
+            where member.trusted.contains(where: { $0 === authorities[caller % authorities.count] }) {
+                member.revoked.insert(caller)
+            }
         }
         #expect(
             members.contains { $0.known.report.all != $0.known.report.listed }, "no revocation has outlived its list")

@@ -1,0 +1,93 @@
+import Foundation
+import Raft
+import TestSupport
+import Testing
+
+@testable import RaftTransport
+
+@Suite("A list in a file of trust counts, or is named", .live, .timeLimit(.minutes(20)))
+struct ListsInFilesTests {
+    private let lab: TrustLab
+    private let leaver: Forged
+    private let twin: Forged
+    /// Its signer is in no file of the node.
+    private let list: String
+
+    init() throws {
+        lab = try TrustLab()
+        leaver = try lab.leaf("client/app", by: lab.team)
+        twin = try lab.leaf("client/app", by: lab.team)
+        list = try Forge.list(of: lab.team, revoking: [leaver])
+    }
+
+    private var check: CertificateCheck {
+        CertificateCheck(ca: lab.files.ca, crl: lab.files.crl, cluster: "c", purpose: .client, roles: [.client])
+    }
+
+    /// The handshake and `cert verify` must agree.
+    private func isAdmitted(_ caller: Forged, by tls: TLSContext) async throws -> Bool {
+        let isAdmitted = try await lab.verdict(tls, caller) == "client/app"
+        let problems = try check.findings(lab.directory.file("caller.pem")).compactMap(\.problem)
+        #expect(problems.isEmpty == isAdmitted, "\(problems)")
+        return isAdmitted
+    }
+
+    @Test("The list of a caller's intermediate counts in the CA file, also for open connections")
+    func inCAFile() async throws {
+        let tls = try lab.start()
+        for caller in [leaver, twin] { try lab.open(tls, caller) }
+        try lab.write("ca.pem", lab.root.certificatePEM + list)
+        #expect(try tls.reload().count == 1)
+        #expect(try await !isAdmitted(leaver, by: tls))
+        #expect(try await isAdmitted(twin, by: tls))
+        #expect(tls.status.skippedListCount == 0)
+    }
+
+    @Test("Each of its lists in --crl counts, although OpenSSL chooses only one")
+    func inListFile() async throws {
+        let later = try [lab.root, lab.platform, lab.team].map { try Forge.list(of: $0, notBefore: -5) }
+        try lab.write("crl", later.joined() + list)
+        let tls = try lab.start()
+        #expect(try await !isAdmitted(leaver, by: tls))
+        #expect(try await isAdmitted(twin, by: tls))
+    }
+
+    @Test("The list of another intermediate with the same name revokes nothing")
+    func namesake() async throws {
+        let namesake = try Forge.intermediate("team", by: lab.root)
+        try lab.write("ca.pem", lab.root.certificatePEM + Forge.list(of: namesake, revoking: [leaver]))
+        #expect(try await isAdmitted(leaver, by: lab.start()))
+    }
+
+    @Test("A CA file that is half written reinstates nothing")
+    func halfWritten() async throws {
+        try lab.write("ca.pem", lab.root.certificatePEM + list)
+        let tls = try lab.start()
+        for text in ["", lab.root.certificatePEM + String(list.prefix(100))] {
+            try lab.write("ca.pem", text)
+            _ = tls.load()
+            try await lab.expect(tls, leaver, refused: "revoked")
+        }
+    }
+
+    @Test("A node starts with a list that cannot count, and warns until it is gone")
+    func warnings() throws {
+        let base64: String = list.split(separator: "\n").dropFirst().dropLast().joined()
+        let der = try #require(Data(base64Encoded: base64))
+        let cases: [(appended: Data, warning: String)] = [
+            (der, "has binary data"),
+            (Data("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n".utf8), "1 of 1 revocation lists"),
+            (Data(try Forge.list(of: Forge.root()).utf8), "has not signed it"),
+        ]
+        for (appended, warning) in cases {
+            try (Data(lab.root.certificatePEM.utf8) + appended).write(to: URL(fileURLWithPath: lab.files.ca))
+            let tls = try lab.start()
+            #expect(tls.status.skippedListCount == 1)
+            #expect(tls.status.problem(now: TLSContext.now)?.contains(warning) == true)
+            #expect(check.warnings.contains { $0.contains(warning) })
+            try lab.write("ca.pem", lab.root)
+            _ = try tls.reload()
+            #expect(tls.status.skippedListCount == 0)
+        }
+    }
+}
