@@ -5829,7 +5829,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__request_backup_turn_response__
   (ProtobufCMessageInit) raft__admin__v1__request_backup_turn_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_descriptors[8] =
 {
   {
     "group",
@@ -5904,6 +5904,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_d
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "caller_origin",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__InGroupRequest, caller_origin),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -5918,7 +5930,8 @@ static const ProtobufCFieldDescriptor raft__admin__v1__in_group_request__field_d
 };
 static const unsigned raft__admin__v1__in_group_request__field_indices_by_name[] = {
   4,   /* field[4] = caller */
-  6,   /* field[6] = generation */
+  6,   /* field[6] = caller_origin */
+  7,   /* field[7] = generation */
   0,   /* field[0] = group */
   1,   /* field[1] = method */
   5,   /* field[5] = relay_count */
@@ -5928,8 +5941,8 @@ static const unsigned raft__admin__v1__in_group_request__field_indices_by_name[]
 static const ProtobufCIntRange raft__admin__v1__in_group_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 155, 6 },
-  { 0, 7 }
+  { 155, 7 },
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
 {
@@ -5939,7 +5952,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__in_group_request__descriptor =
   "Raft__Admin__V1__InGroupRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__InGroupRequest),
-  7,
+  8,
   raft__admin__v1__in_group_request__field_descriptors,
   raft__admin__v1__in_group_request__field_indices_by_name,
   2,  raft__admin__v1__in_group_request__number_ranges,

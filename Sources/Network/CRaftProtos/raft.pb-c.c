@@ -817,6 +817,57 @@ void   raft__peer__v1__forward_request__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__forward_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__peer__v1__caller_origin__link__init
+                     (Raft__Peer__V1__CallerOrigin__Link         *message)
+{
+  static const Raft__Peer__V1__CallerOrigin__Link init_value = RAFT__PEER__V1__CALLER_ORIGIN__LINK__INIT;
+  *message = init_value;
+}
+void   raft__peer__v1__caller_origin__init
+                     (Raft__Peer__V1__CallerOrigin         *message)
+{
+  static const Raft__Peer__V1__CallerOrigin init_value = RAFT__PEER__V1__CALLER_ORIGIN__INIT;
+  *message = init_value;
+}
+size_t raft__peer__v1__caller_origin__get_packed_size
+                     (const Raft__Peer__V1__CallerOrigin *message)
+{
+  assert(message->base.descriptor == &raft__peer__v1__caller_origin__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__peer__v1__caller_origin__pack
+                     (const Raft__Peer__V1__CallerOrigin *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__peer__v1__caller_origin__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__peer__v1__caller_origin__pack_to_buffer
+                     (const Raft__Peer__V1__CallerOrigin *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__peer__v1__caller_origin__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Peer__V1__CallerOrigin *
+       raft__peer__v1__caller_origin__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Peer__V1__CallerOrigin *)
+     protobuf_c_message_unpack (&raft__peer__v1__caller_origin__descriptor,
+                                allocator, len, data);
+}
+void   raft__peer__v1__caller_origin__free_unpacked
+                     (Raft__Peer__V1__CallerOrigin *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__peer__v1__caller_origin__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__peer__v1__forward_reply__init
                      (Raft__Peer__V1__ForwardReply         *message)
 {
@@ -3090,7 +3141,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__snapshot_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__snapshot_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[11] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[12] =
 {
   {
     "sender",
@@ -3224,8 +3275,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "caller_origin",
+    12,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardRequest, caller_origin),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] = {
+  11,   /* field[11] = caller_origin */
   7,   /* field[7] = has_caller */
   4,   /* field[4] = has_term */
   6,   /* field[6] = has_timeout */
@@ -3241,7 +3305,7 @@ static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] =
 static const ProtobufCIntRange raft__peer__v1__forward_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 11 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
 {
@@ -3251,11 +3315,139 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   "Raft__Peer__V1__ForwardRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardRequest),
-  11,
+  12,
   raft__peer__v1__forward_request__field_descriptors,
   raft__peer__v1__forward_request__field_indices_by_name,
   1,  raft__peer__v1__forward_request__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__forward_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__caller_origin__link__field_descriptors[3] =
+{
+  {
+    "authority",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__CallerOrigin__Link, authority),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "serial",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__CallerOrigin__Link, serial),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "issuer",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__CallerOrigin__Link, issuer),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__caller_origin__link__field_indices_by_name[] = {
+  0,   /* field[0] = authority */
+  2,   /* field[2] = issuer */
+  1,   /* field[1] = serial */
+};
+static const ProtobufCIntRange raft__peer__v1__caller_origin__link__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__link__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.CallerOrigin.Link",
+  "Link",
+  "Raft__Peer__V1__CallerOrigin__Link",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__CallerOrigin__Link),
+  3,
+  raft__peer__v1__caller_origin__link__field_descriptors,
+  raft__peer__v1__caller_origin__link__field_indices_by_name,
+  1,  raft__peer__v1__caller_origin__link__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__caller_origin__link__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__caller_origin__field_descriptors[3] =
+{
+  {
+    "chain",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_MESSAGE,
+    offsetof(Raft__Peer__V1__CallerOrigin, n_chain),
+    offsetof(Raft__Peer__V1__CallerOrigin, chain),
+    &raft__peer__v1__caller_origin__link__descriptor,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "names",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__CallerOrigin, names),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "address",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__CallerOrigin, address),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__caller_origin__field_indices_by_name[] = {
+  2,   /* field[2] = address */
+  0,   /* field[0] = chain */
+  1,   /* field[1] = names */
+};
+static const ProtobufCIntRange raft__peer__v1__caller_origin__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.CallerOrigin",
+  "CallerOrigin",
+  "Raft__Peer__V1__CallerOrigin",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__CallerOrigin),
+  3,
+  raft__peer__v1__caller_origin__field_descriptors,
+  raft__peer__v1__caller_origin__field_indices_by_name,
+  1,  raft__peer__v1__caller_origin__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__caller_origin__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[9] =

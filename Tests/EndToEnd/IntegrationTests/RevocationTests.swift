@@ -1,4 +1,5 @@
 import Foundation
+import RaftTransport
 import TestSupport
 import Testing
 
@@ -78,6 +79,29 @@ struct RevocationTests {
         try await cluster.stop(1)
         let alone = try await cluster.run("cert", "revoke", "client-app.pem", "--context", ".", "--timeout", "300ms")
         #expect(alone.code == 4 && alone.text.contains("2 revoked"), "\(alone.errors)")
+    }
+
+    @Test("The leader refuses a revoked client whose node has not heard of the revocation")
+    func forwarded() async throws {
+        let cluster = try await ServedCluster(2, electionTimeout: .seconds(2))
+        let authority = try CertificateAuthority(certificate: cluster.file("ca.pem"), key: cluster.file("ca-key.pem"))
+        let serial = try CertificateInfo.inspect(cluster.file("client-app.pem")).serial
+        // Members pass on lists, but not this file.
+        var serials = RevokedSerials()
+        serials.insert([serial], of: authority.keyHash)
+        try Data(serials.encoded).write(to: URL(fileURLWithPath: cluster.file("data-1.revoked")))
+        try await cluster.bootstrap([1, 2])
+        try await cluster.require("leader", "transfer", "1")
+        try await eventually("node 2 follows node 1") {
+            try await cluster.run("get", "a", "--context", "only-2.json").code == 3
+        }
+
+        let refused = try await cluster.run(
+            "put", "a", "1", "--forward", "--context", "only-2.json", "--timeout", "60s")
+        #expect(refused.code != 0 && refused.errors.contains("\(serial) in the chain"), "\(refused.errors)")
+        try await cluster.require("cert", "rotate", "--cert", "client-app.pem", "--key", "client-app-key.pem")
+        try await cluster.require("put", "b", "1", "--forward", "--context", "only-2.json")
+        #expect(try await cluster.run("get", "a", "--timeout", "60s").code == 3)
     }
 
     @Test("The status names members whose safeguards differ, and the generation")

@@ -1,3 +1,4 @@
+import Foundation
 import NIOPosix
 import RaftRuntime
 import TestSupport
@@ -82,26 +83,32 @@ struct RelayTests {
             bootstrap: true, options: options, logger: lab.logger, body)
     }
 
-    private func run<Service: ActorService>(_: Service.Type) async throws {
+    private func run<Service: ActorService>(
+        _: Service.Type, _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Void
+    ) async throws {
         try await host(Service.self, 1) { _ in
             try await host(Service.self, 2) { second in
                 try await host(Service.self, 3) { third in
                     try await eventually("a leader on host 3", limit: patience) { third.status.leaderCount == 1 }
-                    try await callEachGroup(through: second)
+                    try await body(second)
                 }
             }
         }
     }
 
-    private func callEachGroup<Service>(through host: ActorHost<Service>) async throws {
+    private func makeClient<Service>(of host: ActorHost<Service>) throws -> ClusterClient<ActorGroup<Service>> {
         let base = TLSConnector(tls: try TLSContext(ann), group: MultiThreadedEventLoopGroup.singleton)
         let connector = LocalConnector(address: address(host.id), base: base)
         var options = RaftClientOptions()
         options.timeout = patience
         options.usesSessions = true
-        let client = ClusterClient<ActorGroup<Service>> { [options] in
+        return ClusterClient<ActorGroup<Service>> { [options] in
             CallRouter(endpoints: [connector.address], connector: connector, options: options, on: ClientRuntime())
         }
+    }
+
+    private func callEachGroup<Service>(through host: ActorHost<Service>) async throws {
+        let client = try makeClient(of: host)
         for (index, name) in try GroupLayout(of: Service.self).names.enumerated() {
             let ids = (1...99).flatMap { ["open\($0)", "closed\($0)"] }
                 .filter { Service.groupIndex(of: Guestbook.kind, $0) == index }
@@ -126,10 +133,42 @@ struct RelayTests {
     }
 
     @Test("A host without a replica serves its client and its program, each with its own rights")
-    func withoutReplica() async throws { try await run(Scattered.self) }
+    func withoutReplica() async throws { try await run(Scattered.self) { try await callEachGroup(through: $0) } }
 
     @Test("So does a host whose replica hears no leader")
-    func withReplica() async throws { try await run(Copied.self) }
+    func withReplica() async throws { try await run(Copied.self) { try await callEachGroup(through: $0) } }
+
+    @Test("The leader refuses a revoked client whose host relays for it, and has not heard of the revocation")
+    func revokedWithoutReplica() async throws { try await expectRefusalOfRevoked(Scattered.self) }
+
+    @Test("So it does if that host has a replica")
+    func revokedWithReplica() async throws { try await expectRefusalOfRevoked(Copied.self) }
+
+    private func expectRefusalOfRevoked<Service: ActorService>(_: Service.Type) async throws {
+        // Members pass on lists, but not this file.
+        var serials = RevokedSerials()
+        serials.insert([try CertificateInfo.inspect(ann.certificate).serial], of: lab.authority.keyHash)
+        for id: NodeID in [1, 3] {
+            try Data(serials.encoded).write(to: URL(fileURLWithPath: lab.data(id) + ".revoked"))
+        }
+        try await run(Service.self) { host in
+            let client = try makeClient(of: host)
+            var admittedCount = 0
+            for (index, name) in try GroupLayout(of: Service.self).names.enumerated() {
+                let ids = (1...99).map { "open\($0)" }
+                let id = try #require(ids.first { Service.groupIndex(of: Guestbook.kind, $0) == index })
+                do {
+                    try await client.group(name).actor(Guestbook.self, id).send(Sign())
+                    admittedCount += 1
+                } catch {
+                    #expect("\(error)".contains("client/ann is revoked"))
+                    #expect(try await host.actor(Guestbook.self, id).read(Guests(), timeout: patience) == [])
+                }
+            }
+            #expect(admittedCount <= host.status.leaderCount, "only a group that this host leads may admit the client")
+            await client.close()
+        }
+    }
 
     @Test("A call is relayed at most twice, and goes on at its host only if it has not arrived")
     func rules() {

@@ -129,12 +129,15 @@ extension EtcdStore {
     }
 
     func forwardedCaller(_ principal: Principal, _ method: Method) -> ForwardedCaller {
-        lastWriter.withLock { last in
+        var caller = lastWriter.withLock { last in
             if let last, last.principal == principal, last.caller.method == method.name { return last.caller }
             let caller = ForwardedCaller(identity: principal.uri, method: method.name)
             last = (principal, caller)
             return caller
         }
+        // Two connections with the same name may have different certificates.
+        caller.origin = principal.origin.encoded
+        return caller
     }
 
     /// - Parameters:

@@ -1076,13 +1076,17 @@ struct  Raft__Admin__V1__InGroupRequest
   char *caller;
   uint32_t relay_count;
   /*
+   * Only in Host/Relay: as in raft.peer.v1.ForwardRequest.
+   */
+  ProtobufCBinaryData caller_origin;
+  /*
    * Only between hosts: that of the caller, as in its beat.
    */
   uint64_t generation;
 };
 #define RAFT__ADMIN__V1__IN_GROUP_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__in_group_request__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0 }
+    , (char *)protobuf_c_empty_string, 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, {0,NULL}, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsRequest

@@ -33,6 +33,8 @@ typedef struct Raft__Peer__V1__ReadIndexReply Raft__Peer__V1__ReadIndexReply;
 typedef struct Raft__Peer__V1__SnapshotRequest Raft__Peer__V1__SnapshotRequest;
 typedef struct Raft__Peer__V1__SnapshotReply Raft__Peer__V1__SnapshotReply;
 typedef struct Raft__Peer__V1__ForwardRequest Raft__Peer__V1__ForwardRequest;
+typedef struct Raft__Peer__V1__CallerOrigin Raft__Peer__V1__CallerOrigin;
+typedef struct Raft__Peer__V1__CallerOrigin__Link Raft__Peer__V1__CallerOrigin__Link;
 typedef struct Raft__Peer__V1__ForwardReply Raft__Peer__V1__ForwardReply;
 typedef struct Raft__Peer__V1__PeerRequest Raft__Peer__V1__PeerRequest;
 typedef struct Raft__Peer__V1__PeerReply Raft__Peer__V1__PeerReply;
@@ -614,10 +616,51 @@ struct  Raft__Peer__V1__ForwardRequest
    * The span in which the sender forwards the write, as in TracedEntry; empty if it is not traced.
    */
   char *trace;
+  /*
+   * An encoded CallerOrigin; empty if the caller has no connection, or the sender is older than 0.7.0.
+   */
+  ProtobufCBinaryData caller_origin;
 };
 #define RAFT__PEER__V1__FORWARD_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_request__descriptor) \
-    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL} }
+
+
+struct  Raft__Peer__V1__CallerOrigin__Link
+{
+  ProtobufCMessage base;
+  /*
+   * The SHA-256 of the issuer's public key, in hex.
+   */
+  char *authority;
+  char *serial;
+  char *issuer;
+};
+#define RAFT__PEER__V1__CALLER_ORIGIN__LINK__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__caller_origin__link__descriptor) \
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
+
+
+/*
+ * The connection of a caller, as the first member has verified it.
+ */
+struct  Raft__Peer__V1__CallerOrigin
+{
+  ProtobufCMessage base;
+  /*
+   * From the caller's certificate upwards, without the trusted authority.
+   */
+  size_t n_chain;
+  Raft__Peer__V1__CallerOrigin__Link **chain;
+  /*
+   * The subject and the alternative names of that certificate.
+   */
+  char *names;
+  char *address;
+};
+#define RAFT__PEER__V1__CALLER_ORIGIN__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__caller_origin__descriptor) \
+    , 0,NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Peer__V1__ForwardReply
@@ -1061,6 +1104,28 @@ Raft__Peer__V1__ForwardRequest *
 void   raft__peer__v1__forward_request__free_unpacked
                      (Raft__Peer__V1__ForwardRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Peer__V1__CallerOrigin__Link methods */
+void   raft__peer__v1__caller_origin__link__init
+                     (Raft__Peer__V1__CallerOrigin__Link         *message);
+/* Raft__Peer__V1__CallerOrigin methods */
+void   raft__peer__v1__caller_origin__init
+                     (Raft__Peer__V1__CallerOrigin         *message);
+size_t raft__peer__v1__caller_origin__get_packed_size
+                     (const Raft__Peer__V1__CallerOrigin   *message);
+size_t raft__peer__v1__caller_origin__pack
+                     (const Raft__Peer__V1__CallerOrigin   *message,
+                      uint8_t             *out);
+size_t raft__peer__v1__caller_origin__pack_to_buffer
+                     (const Raft__Peer__V1__CallerOrigin   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Peer__V1__CallerOrigin *
+       raft__peer__v1__caller_origin__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__peer__v1__caller_origin__free_unpacked
+                     (Raft__Peer__V1__CallerOrigin *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Peer__V1__ForwardReply methods */
 void   raft__peer__v1__forward_reply__init
                      (Raft__Peer__V1__ForwardReply         *message);
@@ -1174,6 +1239,12 @@ typedef void (*Raft__Peer__V1__SnapshotReply_Closure)
 typedef void (*Raft__Peer__V1__ForwardRequest_Closure)
                  (const Raft__Peer__V1__ForwardRequest *message,
                   void *closure_data);
+typedef void (*Raft__Peer__V1__CallerOrigin__Link_Closure)
+                 (const Raft__Peer__V1__CallerOrigin__Link *message,
+                  void *closure_data);
+typedef void (*Raft__Peer__V1__CallerOrigin_Closure)
+                 (const Raft__Peer__V1__CallerOrigin *message,
+                  void *closure_data);
 typedef void (*Raft__Peer__V1__ForwardReply_Closure)
                  (const Raft__Peer__V1__ForwardReply *message,
                   void *closure_data);
@@ -1212,6 +1283,8 @@ extern const ProtobufCMessageDescriptor raft__peer__v1__read_index_reply__descri
 extern const ProtobufCMessageDescriptor raft__peer__v1__snapshot_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__snapshot_reply__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__link__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__peer_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__peer_reply__descriptor;

@@ -16,6 +16,8 @@ package struct InGroupRequest: Hashable, Sendable {
     /// Only in a relayed call: the URI of the first caller, and how many hosts have passed the call on.
     package var caller = ""
     package var relayCount: UInt32 = 0
+    /// Only in a relayed call: the encoded `CallerOrigin` of the first caller.
+    package var callerOrigin: [UInt8] = []
 
     package init(group: String, method: UInt32, request: [UInt8]) {
         (self.group, self.method, self.request) = (group, method, request)
@@ -33,7 +35,10 @@ package struct InGroupRequest: Hashable, Sendable {
                     caller.withCString { caller in
                         message.unreached_address = UnsafeMutablePointer(mutating: address)
                         message.caller = UnsafeMutablePointer(mutating: caller)
-                        return ProtobufCodec.encode(message)
+                        return ProtobufCodec.lending(callerOrigin) { origin in
+                            message.caller_origin = origin
+                            return ProtobufCodec.encode(message)
+                        }
                     }
                 }
             }
@@ -50,6 +55,7 @@ package struct InGroupRequest: Hashable, Sendable {
             decoded.generation = message.pointee.generation
             decoded.unreachedAddress = ProtobufCodec.string(message.pointee.unreached_address)
             decoded.caller = ProtobufCodec.string(message.pointee.caller)
+            decoded.callerOrigin = ProtobufCodec.bytes(message.pointee.caller_origin)
             decoded.relayCount = message.pointee.relay_count
             return decoded
         }

@@ -9,6 +9,7 @@ extension CallRouter {
     package func makeRouter(for caller: Principal) -> CallRouter {
         var naming = InGroupRequest(group: "", method: 0, request: [])
         naming.caller = caller.uri
+        naming.callerOrigin = caller.origin.withoutAddress.encoded
         return CallRouter(
             endpoints: endpoints, connector: CallerConnector(field: naming.encoded(), pool: pool), options: options,
             clock: clock, random: random, executor: executor)

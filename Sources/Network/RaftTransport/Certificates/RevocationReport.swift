@@ -24,6 +24,8 @@ struct RevocationReport: Equatable, Sendable {
         for signer in trusted { all.insert(set.serials[signer], of: signer) }
     }
 
+    func lists(_ link: ChainLink) -> Bool { listed.contains(link.id) || listed[link.issuer].contains(link.id.serial) }
+
     mutating func formUnion(_ other: RevocationReport) {
         listed.formUnion(other.listed)
         all.formUnion(other.all)

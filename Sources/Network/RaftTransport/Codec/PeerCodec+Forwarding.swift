@@ -32,7 +32,10 @@ extension PeerCodec {
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
         if let trace = forward.trace { body.trace = arena.string(trace.text) }
-        pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, entryBytes: forward.payload.count, to: &bytes)
+        ProtobufCodec.lending(forward.caller?.origin ?? []) { origin in
+            body.caller_origin = origin
+            pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, entryBytes: forward.payload.count, to: &bytes)
+        }
         withExtendedLifetime(arena) {}
         bytes += forward.payload
     }
@@ -60,6 +63,7 @@ extension PeerCodec {
         if body.has_caller != 0 {
             let (identity, method) = (ProtobufCodec.string(body.identity), ProtobufCodec.string(body.method))
             caller = ForwardedCaller(identity: identity, method: method)
+            caller?.origin = ProtobufCodec.bytes(body.caller_origin)
             guard caller?.identity == identity, caller?.method == method else {
                 throw refuse("forwarded write of a caller whose name has more than 255 bytes, or control characters")
             }

@@ -96,9 +96,6 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
             }
     }
 
-    /// Records for the audit log that a member has passed this caller's call on.
-    package mutating func noteForwarding(by member: Principal) { origin = CallerOrigin(via: member) }
-
     /// The id of a peer; nil for other roles.
     public var node: NodeID? { role == .peer ? UInt64(name).map { NodeID($0) } : nil }
     public var uri: String { details.uri }

@@ -11,6 +11,8 @@ package struct PeerRoutes: Sendable {
     package let isSeparate: Bool
     /// Nil if revocation lists are not passed on.
     package var revocations: RevocationExchange?
+    /// Nil if the process has no audit log. The transport then checks forwarded calls by its listener alone.
+    package var callers: CallerCheck?
 
     package init(_ main: TLSContext, peers: TLSContext? = nil, isSeparate: Bool = false) {
         (self.main, self.peers, self.isSeparate) = (main, peers, isSeparate)

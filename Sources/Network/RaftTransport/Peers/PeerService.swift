@@ -23,7 +23,7 @@ enum PeerService {
 
     /// - Parameter findPassedOn: returns the method with the given name, if members may forward calls of it.
     static func table(
-        _ receiver: any PeerReceiver, _ purpose: Purpose,
+        _ receiver: any PeerReceiver, _ purpose: Purpose, callers: CallerCheck,
         findPassedOn: @escaping @Sendable (String) -> ServiceTable.Entry?
     ) -> ServiceTable {
         var table = ServiceTable()
@@ -62,7 +62,7 @@ enum PeerService {
                     guard let admitted = connection.attachment as? Admitted,
                         receiver.admit(admitted.hello) == .accepted
                     else { throw RPCStatus(.failedPrecondition, "only members may forward calls; send a hello first") }
-                    try serve(call, from: hooks?.standing(admitted.hello.node) ?? .stranger, findPassedOn)
+                    try serve(call, from: hooks?.standing(admitted.hello.node) ?? .stranger, callers, findPassedOn)
                 } catch {
                     call.fail(error)
                 }
@@ -72,7 +72,7 @@ enum PeerService {
 
     /// Serves a call that another member forwarded, if this node would serve it for the client itself.
     private static func serve(
-        _ call: ServerCall, from standing: PeerStanding, _ find: (String) -> ServiceTable.Entry?
+        _ call: ServerCall, from standing: PeerStanding, _ callers: CallerCheck, _ find: (String) -> ServiceTable.Entry?
     ) throws(RPCStatus) {
         guard case .forward(let request) = try PeerCodec.decodeRequest(call.request),
             request.sender == call.principal.node, let caller = request.caller
@@ -80,11 +80,8 @@ enum PeerService {
         guard let entry = find(caller.method), case .unary(let handler) = entry.service else {
             throw RPCStatus(.unimplemented, "calls of \"\(caller.method)\" cannot be forwarded")
         }
-        var principal: Principal
-        do throws(RaftError) { principal = try Principal(uri: caller.identity) } catch {
-            throw RPCStatus(.permissionDenied, error.message)
-        }
-        guard principal.cluster == call.principal.cluster, entry.method.admits(principal) else {
+        let principal = try callers.admit(caller.identity, origin: caller.origin, via: call.principal)
+        guard entry.method.admits(principal) else {
             throw RPCStatus(.permissionDenied, "\(entry.method.name) is not for \(principal)")
         }
         guard principal.role != .peer || principal == call.principal else {
@@ -93,7 +90,6 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
-        principal.noteForwarding(by: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 

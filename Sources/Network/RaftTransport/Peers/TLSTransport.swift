@@ -88,9 +88,10 @@ public final class TLSTransport: Transport, @unchecked Sendable {
                 )
             }
         }
+        let callers = routes.callers ?? CallerCheck([server.tls]) { _, _ in }
         for connections in [connections, bulkConnections] {
             connections.receiver = receiver
-            var table = PeerService.table(receiver, connections.purpose) { [weak server] in
+            var table = PeerService.table(receiver, connections.purpose, callers: callers) { [weak server] in
                 server?.passedOnEntry(named: $0)
             }
             if connections.purpose == .peer { routes.revocations?.offer(in: &table) }
@@ -185,7 +186,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         guard let node = tls.principal.node else { return completion(.failure(unreachable)) }
         let forwarded = ForwardRequest(
             sender: node, id: 0, kind: .command, onlyInTerm: nil, timeout: nil,
-            caller: ForwardedCaller(identity: (principal ?? tls.principal).uri, method: method.name), payload: request)
+            caller: ForwardedCaller(principal ?? tls.principal, calling: method), payload: request)
         let passed = PeerConnection.Call(
             request: PeerCodec.encode(.forward(forwarded)), deadline: .now() + timeout.timeAmount,
             completion: completion)

@@ -111,7 +111,7 @@ final class TLSHandler: ChannelDuplexHandler {
         case .refused(let reason): return fail(context, TLSFailure(reason: reason, rule: .certificate))
         case .standing(let live, let withdraw):
             self.withdraw = withdraw
-            principal.origin = CallerOrigin(live.leaf, at: context.remoteAddress)
+            principal.origin = CallerOrigin(live.verified, at: context.remoteAddress)
             context.fireUserInboundEventTriggered(
                 TLSEstablished(
                     principal: principal, applicationProtocol: chosen, validUntil: live.validUntil,

@@ -36,6 +36,7 @@ struct GroupCall: Sendable {
         var next = InGroupRequest(group: request.group, method: request.method, request: request.request)
         next.generation = generation
         next.caller = call.principal.uri
+        next.callerOrigin = call.principal.origin.encoded
         next.relayCount = request.relayCount + 1
         return next.encoded()
     }

@@ -8,16 +8,19 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
     private let calls: HostCalls
     /// Relays waits for a change, which could otherwise use up the calls that one connection may have in flight.
     private let waits: HostCalls
+    private let callers: CallerCheck
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
-        calls: HostCalls, waits: HostCalls, audit: AuditLog, timers: any Loop, exporter: ActorExporter? = nil,
+        calls: HostCalls, waits: HostCalls, callers: CallerCheck, audit: AuditLog, timers: any Loop,
+        exporter: ActorExporter? = nil,
         monitor: CallMonitor? = nil
     ) {
         self.host = host
         self.replicas = replicas
         self.calls = calls
         self.waits = waits
+        self.callers = callers
         searches = GroupSearches(host)
         forClients = MachineService(
             rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, exporter: exporter,
@@ -51,15 +54,12 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         call.answering { () throws(RPCStatus) in try serve(call, forHost: true) }
     }
 
-    /// Serves ``HostMethods/relay``. It believes the caller that the other host names, and applies that caller's rights.
+    /// Serves ``HostMethods/relay``. It believes the caller that the other host names, and decides about it again.
     @Sendable package func serveRelayed(_ call: ServerCall) {
         call.answering { () throws(RPCStatus) in
             let request = try InGroupRequest(decoding: call.request)
             try checkGeneration(of: request, from: call.principal)
-            guard var caller = try? Principal(uri: request.caller), caller.cluster == call.principal.cluster else {
-                throw RPCStatus(refusing: "a relayed call needs a caller of this cluster")
-            }
-            caller.noteForwarding(by: call.principal)
+            let caller = try firstCaller(of: request, via: call.principal)
             route(try admit(request, of: caller, in: call, forHost: caller.role == .peer))
         }
     }
@@ -70,6 +70,13 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         request.relayCount = 0
         if forHost { try checkGeneration(of: request, from: call.principal) }
         route(try admit(request, of: call.principal, in: call, forHost: forHost))
+    }
+
+    private func firstCaller(of request: InGroupRequest, via member: Principal) throws(RPCStatus) -> Principal {
+        do { return try callers.admit(request.caller, origin: request.callerOrigin, via: member) } catch {
+            // Without the details of a RaftError, the other host would take the refusal for its own, and serve the call itself.
+            throw RPCStatus(RaftError(.notAuthorized, error.message))
+        }
     }
 
     private func checkGeneration(of request: InGroupRequest, from sender: Principal) throws(RPCStatus) {

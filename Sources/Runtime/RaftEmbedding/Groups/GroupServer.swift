@@ -107,11 +107,13 @@ package final class GroupServer<Node: ServingNode>: Sendable {
                 logger: logger)
         var hooks = HostHooks<Machine>(owner: replicas)
         hooks.onSuperseded = { failed.yield(GenerationGuard(settings).superseded(by: $0)) }
+        hooks.refusesForwarded = { [callers = services.callers] in callers.refusal(of: $1, via: $0) }
         self.hooks = hooks
         callMonitor = resources.shared.flatMap { CallMonitor(rules.actorCalls, $0) }
         clients = GroupClientService(
             host, replicas, rules, calls: HostCalls(from: host, resources.dial),
-            waits: HostCalls(from: host, resources.dial), audit: services.audit, timers: services.nodeLoop,
+            waits: HostCalls(from: host, resources.dial), callers: services.callers, audit: services.audit,
+            timers: services.nodeLoop,
             exporter: ActorExporter(thread: services.lazyThread(named: "raft-exports")), monitor: callMonitor)
         backups = HostBackupService(host, HostCalls(from: host, resources.dial)) { [replicas] in
             replicas[$0]?.batchReceiver

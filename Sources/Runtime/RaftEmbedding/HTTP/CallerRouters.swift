@@ -1,7 +1,12 @@
-/// One router for each identity that calls a host over HTTP. All share their connections to the other hosts.
+/// One router for each certificate that calls a host over HTTP. All share their connections to the other hosts.
 ///
 /// A batch has a single caller, and a caller's sessions must not be used up by another one.
 final class CallerRouters: Sendable {
+    private struct Key: Hashable {
+        let caller: Principal
+        let certificates: [CertificateID]
+    }
+
     private struct Entry {
         let router: CallRouter
         var isUsed = true
@@ -11,14 +16,15 @@ final class CallerRouters: Sendable {
     private static let idleTime = Duration.seconds(2 * ActorRequest.maximumTimeoutSeconds)
 
     private let connections: CallRouter
-    private let entries = Locked<[String: Entry]>([:])
+    private let entries = Locked<[Key: Entry]>([:])
 
     init(sharing connections: CallRouter) { self.connections = connections }
 
     func router(for caller: Principal) -> CallRouter {
-        entries.withLock { entries in
-            let router = entries[caller.uri]?.router ?? connections.makeRouter(for: caller)
-            entries[caller.uri] = Entry(router: router)
+        let key = Key(caller: caller, certificates: caller.origin.certificates)
+        return entries.withLock { entries in
+            let router = entries[key]?.router ?? connections.makeRouter(for: caller)
+            entries[key] = Entry(router: router)
             return router
         }
     }

@@ -7,6 +7,8 @@ package struct HostHooks<Machine: StateMachine>: Sendable {
     package var owner: (any ReplicaOwner<Machine>)?
     /// Hears once of a host whose restore has superseded this one.
     package var onSuperseded: (@Sendable (NodeID) -> Void)?
+    /// Decides about each write that another host's replica forwards to a leader here; nil accepts it.
+    package var refusesForwarded: @Sendable (NodeID, ForwardedCaller?) -> String? = { _, _ in nil }
     /// For the simulator: sees the stores of each replica that starts, and may wrap that of its snapshots.
     package var observer: (@Sendable (_ name: String, ReplicaStore, SnapshotDirectory) throws -> any SnapshotStore)?
     /// For the simulator, which tracks every index: how many indexes a recovery skips.

@@ -75,7 +75,7 @@ struct ReplicaFactory<Machine: StateMachine>: HostPart {
                     transport: replica.transport, loops: nodeLoops,
                     bootstrap: try store.open().last == .zero ? replica.founding : nil,
                     snapshots: try hooks.observer?(replica.name, store, snapshots) ?? snapshots, peers: peers,
-                    seed: context.drawSeed(), logger: groupLogger)
+                    seed: context.drawSeed(), refusesForwarded: hooks.refusesForwarded, logger: groupLogger)
             } catch {
                 throw RaftError(error, or: .stateMachine, "its state machine could not be made: ")
             }

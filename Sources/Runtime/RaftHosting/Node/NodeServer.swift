@@ -106,7 +106,9 @@ package final class NodeServer: Sendable {
             loops: loops,
             bootstrap: recovered.last == .zero && shared.settings.origin == .bootstrap ? shared.settings.members : nil,
             snapshots: snapshots, peers: peers,
-            refusesForwarded: refusesForwarded, logger: logger)
+            refusesForwarded: { [callers = shared.callers] member, caller in
+                callers.refusal(of: caller, via: member) ?? refusesForwarded(member, caller)
+            }, logger: logger)
         node.stopsForSuccessor { [generation = shared.generation] in generation.superseded(by: $0) }
         node.gate.onVerdict { [logger] isOutvoted in
             do { try marks.set(isOutvoted: isOutvoted) } catch {

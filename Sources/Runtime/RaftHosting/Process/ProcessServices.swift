@@ -9,6 +9,7 @@ package protocol ProcessServices: AnyObject, Sendable {
     var directory: DataDirectory { get }
     var principal: Principal { get }
     var audit: AuditLog { get }
+    var callers: CallerCheck { get }
     var logger: Logger { get }
     /// Runs all nodes of the process.
     var nodeLoop: any Loop { get }

@@ -16,6 +16,7 @@ package final class SharedServices: Sendable {
     package let generation: GenerationGuard
     package let directory: DataDirectory
     package let audit: AuditLog
+    package let callers: CallerCheck
     package let loop: NIOLoop
     package var server: RPCServer { listeners.server }
     /// The separate listener for members.
@@ -112,6 +113,8 @@ package final class SharedServices: Sendable {
             await resources.close()
             throw error
         }
+        callers = CallerCheck([tls, routes.peers].compactMap(\.self), onRefusal: audit.recordRefusal(of:_:))
+        routes.callers = callers
         (self.resources, self.loop, self.routes, self.logger) = (resources, loop, routes, logger)
         (self.settings, generation) = (settings, GenerationGuard(settings))
         certificates = NodeCertificates(routes, on: worker, logger: logger)

@@ -60,7 +60,7 @@ extension ProposalOptions {
     package init(_ call: ServerCall, forwards: Bool, session: SessionRequest? = nil) {
         self.init(timeout: call.timeout ?? (forwards ? ServerCall.longestWait : nil), session: session)
         if forwards {
-            forwarding = .toLeader(for: ForwardedCaller(identity: call.principal.uri, method: call.method.name))
+            forwarding = .toLeader(for: ForwardedCaller(call.principal, calling: call.method))
         }
     }
 }

@@ -8,6 +8,7 @@ final class SimulatedResources: HostResources, ProcessServices, @unchecked Senda
     let directory: DataDirectory
     let principal: Principal
     let audit: AuditLog
+    let callers = CallerCheck([]) { _, _ in }
     let logger: Logger
     let fileLoop: any Loop
     let traps = Locked<TrapLedger?>(nil)

@@ -18,6 +18,8 @@ public struct ForwardedCaller: Hashable, Sendable, CustomStringConvertible {
     public let identity: String
     /// The called method, such as its full name.
     public let method: String
+    /// What the transport knows about the client's connection, in its own encoding. Equality ignores it.
+    package var origin: [UInt8] = []
     /// A name that has more than 255 bytes of UTF-8 or a control character is replaced by a text that says so. It is
     /// not shortened, because the result might be somebody else's name.
     public init(identity: String, method: String) {
@@ -28,6 +30,15 @@ public struct ForwardedCaller: Hashable, Sendable, CustomStringConvertible {
     private static func sound(_ name: String) -> String {
         let isSound = name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 32 && $0 != 127 }
         return isSound ? name : "(a name of \(name.utf8.count) bytes that is not passed on)"
+    }
+
+    public static func == (a: ForwardedCaller, b: ForwardedCaller) -> Bool {
+        a.identity == b.identity && a.method == b.method
+    }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(identity)
+        hasher.combine(method)
     }
 
     public var description: String { "\(identity) (\(method))" }
