@@ -80,7 +80,7 @@ enum PeerService {
         guard let entry = find(caller.method), case .unary(let handler) = entry.service else {
             throw RPCStatus(.unimplemented, "calls of \"\(caller.method)\" cannot be forwarded")
         }
-        let principal = try callers.admit(caller.identity, origin: caller.origin, via: call.principal)
+        var principal = try callers.admit(caller.identity, origin: caller.origin, via: call.principal)
         guard entry.method.admits(principal) else {
             throw RPCStatus(.permissionDenied, "\(entry.method.name) is not for \(principal)")
         }
@@ -90,6 +90,8 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
+        // Readers of released audit logs expect the member's connection here. That member's own record describes the caller.
+        principal.origin = try CallerOrigin(decoding: [], via: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 
