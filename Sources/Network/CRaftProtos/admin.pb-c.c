@@ -547,6 +547,96 @@ void   raft__admin__v1__add_revocations_request__free_unpacked
   assert(message->base.descriptor == &raft__admin__v1__add_revocations_request__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__admin__v1__read_revocations_request__init
+                     (Raft__Admin__V1__ReadRevocationsRequest         *message)
+{
+  static const Raft__Admin__V1__ReadRevocationsRequest init_value = RAFT__ADMIN__V1__READ_REVOCATIONS_REQUEST__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__read_revocations_request__get_packed_size
+                     (const Raft__Admin__V1__ReadRevocationsRequest *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_request__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__read_revocations_request__pack
+                     (const Raft__Admin__V1__ReadRevocationsRequest *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_request__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__read_revocations_request__pack_to_buffer
+                     (const Raft__Admin__V1__ReadRevocationsRequest *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_request__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ReadRevocationsRequest *
+       raft__admin__v1__read_revocations_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ReadRevocationsRequest *)
+     protobuf_c_message_unpack (&raft__admin__v1__read_revocations_request__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__read_revocations_request__free_unpacked
+                     (Raft__Admin__V1__ReadRevocationsRequest *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_request__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
+void   raft__admin__v1__read_revocations_response__init
+                     (Raft__Admin__V1__ReadRevocationsResponse         *message)
+{
+  static const Raft__Admin__V1__ReadRevocationsResponse init_value = RAFT__ADMIN__V1__READ_REVOCATIONS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__admin__v1__read_revocations_response__get_packed_size
+                     (const Raft__Admin__V1__ReadRevocationsResponse *message)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__admin__v1__read_revocations_response__pack
+                     (const Raft__Admin__V1__ReadRevocationsResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__admin__v1__read_revocations_response__pack_to_buffer
+                     (const Raft__Admin__V1__ReadRevocationsResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Admin__V1__ReadRevocationsResponse *
+       raft__admin__v1__read_revocations_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Admin__V1__ReadRevocationsResponse *)
+     protobuf_c_message_unpack (&raft__admin__v1__read_revocations_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__admin__v1__read_revocations_response__free_unpacked
+                     (Raft__Admin__V1__ReadRevocationsResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__admin__v1__read_revocations_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__admin__v1__reload_certificates_request__init
                      (Raft__Admin__V1__ReloadCertificatesRequest         *message)
 {
@@ -4281,6 +4371,95 @@ const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descr
   raft__admin__v1__add_revocations_request__field_indices_by_name,
   1,  raft__admin__v1__add_revocations_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__add_revocations_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__read_revocations_request__field_descriptors[1] =
+{
+  {
+    "offset",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadRevocationsRequest, offset),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__read_revocations_request__field_indices_by_name[] = {
+  0,   /* field[0] = offset */
+};
+static const ProtobufCIntRange raft__admin__v1__read_revocations_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__read_revocations_request__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ReadRevocationsRequest",
+  "ReadRevocationsRequest",
+  "Raft__Admin__V1__ReadRevocationsRequest",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ReadRevocationsRequest),
+  1,
+  raft__admin__v1__read_revocations_request__field_descriptors,
+  raft__admin__v1__read_revocations_request__field_indices_by_name,
+  1,  raft__admin__v1__read_revocations_request__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__read_revocations_request__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__admin__v1__read_revocations_response__field_descriptors[2] =
+{
+  {
+    "bytes",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadRevocationsResponse, bytes),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_last",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadRevocationsResponse, is_last),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__read_revocations_response__field_indices_by_name[] = {
+  0,   /* field[0] = bytes */
+  1,   /* field[1] = is_last */
+};
+static const ProtobufCIntRange raft__admin__v1__read_revocations_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 2 }
+};
+const ProtobufCMessageDescriptor raft__admin__v1__read_revocations_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.admin.v1.ReadRevocationsResponse",
+  "ReadRevocationsResponse",
+  "Raft__Admin__V1__ReadRevocationsResponse",
+  "raft.admin.v1",
+  sizeof(Raft__Admin__V1__ReadRevocationsResponse),
+  2,
+  raft__admin__v1__read_revocations_response__field_descriptors,
+  raft__admin__v1__read_revocations_response__field_indices_by_name,
+  1,  raft__admin__v1__read_revocations_response__number_ranges,
+  (ProtobufCMessageInit) raft__admin__v1__read_revocations_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 #define raft__admin__v1__reload_certificates_request__field_descriptors NULL

@@ -39,15 +39,18 @@ package struct RevocationFile: Sendable {
     package func holds(_ bytes: [UInt8]) -> Bool { read(path) == bytes && read(copyPath) == bytes }
 
     package func write(_ bytes: [UInt8]) throws(RaftError) {
-        try fileSystem.replace(path, with: bytes)
+        try writeOwn(bytes)
         // The folder above need not be writable.
         try? fileSystem.replace(copyPath, with: bytes)
     }
 
+    /// Leaves the copy alone, which may know more.
+    func writeOwn(_ bytes: [UInt8]) throws(RaftError) { try fileSystem.replace(path, with: bytes) }
+
     /// Gives the contents to the directory into which this one was recovered.
     func pass(to successor: String) throws(RaftError) {
         guard try fileSystem.kind(of: path) == .file else { return }
-        try fileSystem.replace(RevocationFile(kind, in: successor).path, with: read())
+        try RevocationFile(kind, in: successor, fileSystem: fileSystem).writeOwn(read())
     }
 
     private func read(_ path: String) -> [UInt8] { (try? contents(of: path)) ?? [] }

@@ -6,6 +6,7 @@ package struct RestoredHost {
     package var deleted: [String] = []
     package var notes: [String: [UInt8]] = [:]
     package var isOfDrill = false
+    package var revocations = BackupRevocations()
 
     package init() {}
 
@@ -20,6 +21,7 @@ package struct RestoredHost {
             do {
                 try clear(unused.directory)
                 try fill(unused.directory)
+                try revocations.restore(into: unused.directory)
                 try DamagedData(
                     in: unused.directory.path, cluster: identity.cluster, node: host, fileSystem: fileSystem
                 ).note(isOfDrill: isOfDrill)

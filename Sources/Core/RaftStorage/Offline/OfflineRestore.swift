@@ -84,6 +84,7 @@ public final class OfflineRestore: Sendable {
         let directory = try DataDirectory.found(
             path, identity: identity, state: plan.hardState, fileSystem: fileSystem
         ) { snapshots throws(RaftError) in
+            try source.revocations().restore(into: snapshots.directory)
             do {
                 let watched = WatchedSnapshot(reader) { progress(.checking($0, of: count)) }
                 let writer = RewritingWriter(

@@ -5,11 +5,15 @@ public import Raft
 public final class SavedSnapshot: Sendable {
     public let path: String
     public let reader: any SnapshotReader
+    private let file: SnapshotFileReader
 
     /// What the snapshot contains.
     public var manifest: SnapshotManifest { reader.manifest }
 
-    package var label: BackupLabel? { (reader as? SnapshotFileReader)?.label }
+    package var label: BackupLabel? { file.label }
+
+    /// - Throws: `.corrupt`, `.storage`.
+    package func revocations() throws(RaftError) -> BackupRevocations { try file.revocations() }
 
     /// - Throws: `.corrupt` when the file is not a snapshot or is incomplete; `.storage`. The state's checksums are
     ///   verified only when it is read.
@@ -21,7 +25,8 @@ public final class SavedSnapshot: Sendable {
         }
         self.path = path
         do throws(RaftError) {
-            reader = try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem)
+            file = try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem)
+            reader = file
         } catch {
             guard error.code == .corrupt else { throw error }
             if let format = ForeignFormat(path: path, fileSystem: fileSystem) {
@@ -36,6 +41,7 @@ public final class SavedSnapshot: Sendable {
     /// - Throws: `.corrupt` unless every byte is as it was written; `.storage`.
     public func verify() throws(RaftError) {
         do { try reader.verify() } catch { throw RaftError(error, or: .storage) }
+        _ = try revocations()
     }
 
     /// Returns a writer for a new file. The file gets its name once it is complete and durable. Until then it is called
@@ -50,9 +56,10 @@ public final class SavedSnapshot: Sendable {
         try write(path, replacing: replacing, label: nil, fileSystem: fileSystem)
     }
 
-    /// The same for a file that has a ``label``.
+    /// The same for a file that has a ``label`` and ``revocations()``.
     package static func write(
-        _ path: String, replacing: Bool, label: BackupLabel?, fileSystem: any FileSystem = POSIXFileSystem()
+        _ path: String, replacing: Bool, label: BackupLabel?, revocations: BackupRevocations = BackupRevocations(),
+        fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
         switch try fileSystem.kind(of: path) {
         case nil: break
@@ -75,7 +82,8 @@ public final class SavedSnapshot: Sendable {
             throw RaftError(.storage, "another process is already writing \(path); wait for it, or name another file")
         }
         return try SnapshotFileWriter(
-            temporary: temporary, in: directory, fileSystem: fileSystem, label: label, name: { _ in name },
+            temporary: temporary, in: directory, fileSystem: fileSystem, label: label, revocations: revocations,
+            name: { _ in name },
             // This closure keeps the lock held for as long as the writer exists.
             onCommit: { _ in lock.close() })
     }
@@ -91,12 +99,14 @@ public final class SavedSnapshot: Sendable {
         try Self.write(label: nil, write)
     }
 
-    /// The same for a backup that has a ``label``.
+    /// The same for a backup that has a ``label`` and ``revocations()``.
     package static func write(
-        label: BackupLabel?, _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
+        label: BackupLabel?, revocations: BackupRevocations = BackupRevocations(),
+        _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
         try SnapshotFileWriter(
             temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, label: label,
+            revocations: revocations,
             name: { _ in "stream" }, onCommit: { _ in })
     }
 }

@@ -65,8 +65,14 @@ enum SnapshotFile {
         let size = try file.size()
         guard size > 512, size % 512 == 32 else { return size }
         let tail = try file.bytes((size - 544)..<size)
-        guard tail.withUnsafeBytes({ $0.word64(536) }) != trailerMagic else { return size }
+        let mark = tail.withUnsafeBytes { $0.word64(536) }
+        guard mark != trailerMagic, mark != BackupRevocations.magic else { return size }
         return size - 32 - tail.prefix(512).reversed().prefix { $0 == 0 }.count
+    }
+
+    /// Where a backup has its ``BackupRevocations``. The snapshot ends before them.
+    static func revocationRange(in file: any FileHandle) throws(RaftError) -> Range<Int> {
+        try BackupRevocations.range(in: file, endingAt: sizeWithoutPadding(of: file))
     }
 
     /// Reads the manifest of a complete file.
@@ -75,7 +81,7 @@ enum SnapshotFile {
     /// - Throws: `.corrupt` unless everything except the chunks is as it was written.
     static func manifest(in file: any FileHandle, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
         func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
-        let size = isNamed ? try file.size() : try sizeWithoutPadding(of: file)
+        let size = isNamed ? try file.size() : try revocationRange(in: file).lowerBound
         guard size >= headerSize + trailerSize else { throw damaged("the file has only \(size) bytes") }
         let head = try file.bytes(0..<headerSize)
         let isSnapshot = head.withUnsafeBytes {
@@ -142,6 +148,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     /// False for a pipe, whose receiver verifies the snapshot.
     private let isReadable: Bool
     private let label: BackupLabel?
+    private let revocations: BackupRevocations
     private var synced = 0
     /// All bytes before this offset have been written back from the cache.
     private var writtenBack = 0
@@ -155,6 +162,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     init(
         temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
         gathers: Int = 0, isReadable: Bool = true, label: BackupLabel? = nil,
+        revocations: BackupRevocations = BackupRevocations(),
         name: @escaping (SnapshotManifest) -> String = SnapshotFile.name,
         onCommit: @escaping @Sendable (SnapshotManifest) -> Void
     ) throws(RaftError) {
@@ -164,6 +172,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         self.gathers = gathers
         self.isReadable = isReadable
         self.label = label
+        self.revocations = revocations
         self.name = name
         self.onCommit = onCommit
         file = try fileSystem.open(directory + "/" + temporary, .createEmpty)
@@ -231,6 +240,7 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
             $0.put(checksum, at: Int(length) + 4)
             $0.put(SnapshotFile.trailerMagic, at: Int(length) + 8)
         }
+        end += revocations.encoded
         if let label { end += label.bytes(after: position + end.count) }
         try file.write(end, at: position)
         try file.sync()
@@ -270,6 +280,14 @@ final class SnapshotFileReader: SnapshotReader {
     deinit { file.close() }
 
     var label: BackupLabel? { try? BackupLabel.of(file) }
+
+    func revocations() throws(RaftError) -> BackupRevocations {
+        let range = try SnapshotFile.revocationRange(in: file)
+        guard let found = BackupRevocations(decoding: range.isEmpty ? [] : try file.bytes(range)) else {
+            throw damaged(range.lowerBound, "the checksum of its revocations does not match")
+        }
+        return found
+    }
 
     func dropCache() { file.dropCache(upTo: SnapshotFile.end(of: manifest.byteCount)) }
 

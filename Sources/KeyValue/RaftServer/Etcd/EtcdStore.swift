@@ -4,6 +4,7 @@ internal import RaftClient
 internal import RaftEtcd
 internal import RaftKeyValue
 internal import RaftKeyValueModel
+internal import RaftStorage
 internal import RaftTransport
 internal import Synchronization
 
@@ -28,6 +29,7 @@ final class EtcdStore: EtcdBackend {
     private let maximumAnswerBytes: Int
     /// Nil if there are no backups.
     let snapshots: SnapshotReads?
+    let revocations: @Sendable () -> BackupRevocations
     /// The lowest quota that this node knows. The state lacks a default one while it is small.
     let quota: @Sendable () -> Int?
     /// Runs work after the current work of the calling thread.
@@ -49,6 +51,7 @@ final class EtcdStore: EtcdBackend {
     init(
         node: RaftNode<KeyValueMachine>, _ front: KeyValueFrontend, cluster: String, maximumValueBytes: Int,
         maximumAnswerBytes: Int = AnswerSize.usualBytes, snapshots: SnapshotReads? = nil,
+        revocations: @escaping @Sendable () -> BackupRevocations = { BackupRevocations() },
         quota: @escaping @Sendable () -> Int? = { nil }, on eventLoop: any EventLoop, callLeader: @escaping LeaderCall
     ) {
         self.node = node
@@ -58,6 +61,7 @@ final class EtcdStore: EtcdBackend {
         // No message of gRPC has more than 2 GiB.
         self.maximumAnswerBytes = min(max(maximumAnswerBytes, AnswerSize.usualBytes), 1900 << 20)
         self.snapshots = snapshots
+        self.revocations = revocations
         self.quota = quota
         self.eventLoop = eventLoop
         self.callLeader = callLeader

@@ -43,8 +43,7 @@ final class EtcdStoreBackup: EtcdBackup {
             store.node.triggerSnapshot { [self] result in
                 audited?.end(failure: result.failure)
                 do throws(RaftError) {
-                    let writer = try SavedSnapshot.write { [output] bytes in output.withLock { $0 += bytes } }
-                    read(try result.get().id, at: 0, writer, answer)
+                    read(try result.get().id, at: 0, nil, answer)
                 } catch {
                     answer(.failure(RPCStatus(etcd: error)))
                 }
@@ -52,12 +51,20 @@ final class EtcdStoreBackup: EtcdBackup {
         }
     }
 
-    private func read(_ id: SnapshotID, at offset: UInt64, _ writer: any SnapshotWriter, _ answer: @escaping Answer) {
+    /// It may take a while, so it must not run on the node's loop.
+    private func makeWriter() throws(RaftError) -> any SnapshotWriter {
+        try SavedSnapshot.write(label: nil, revocations: store.revocations()) { [output] bytes in
+            output.withLock { $0 += bytes }
+        }
+    }
+
+    private func read(_ id: SnapshotID, at offset: UInt64, _ begun: (any SnapshotWriter)?, _ answer: @escaping Answer) {
         let gone = RPCStatus(.aborted, "the node has replaced the snapshot; save a newer one")
         guard let snapshots = store.snapshots else { return answer(.failure(gone)) }
         snapshots.read(id, at: offset) { [self] result in
             do {
                 guard let piece = try result?.get() else { return answer(.failure(gone)) }
+                let writer = try begun ?? makeWriter()
                 try writer.write(piece.bytes[...])
                 let isLast = piece.end >= piece.manifest.byteCount || piece.bytes.isEmpty
                 if isLast { try writer.commit(piece.manifest) }

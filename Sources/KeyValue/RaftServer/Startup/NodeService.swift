@@ -236,6 +236,7 @@ public final class NodeService: Sendable {
             node: node, front, cluster: wanted.node.cluster, maximumValueBytes: wanted.keyValue.maximumValueBytes,
             // An answer exists twice while its connection takes it.
             maximumAnswerBytes: base.shared.server.limits.maximumMemoryBytes / 2, snapshots: snapshots,
+            revocations: base.shared.revocationsForBackups,
             quota: keeper.currentQuota, on: loops.watches
         ) { [weak transport = base.transport] method, request, caller, leader, completion in
             guard let transport, let address = leader.address else { return completion(.failure(EtcdError.notLeader)) }

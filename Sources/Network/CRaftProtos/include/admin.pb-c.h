@@ -27,6 +27,8 @@ typedef struct Raft__Admin__V1__StatusResponse Raft__Admin__V1__StatusResponse;
 typedef struct Raft__Admin__V1__Links Raft__Admin__V1__Links;
 typedef struct Raft__Admin__V1__Safeguards Raft__Admin__V1__Safeguards;
 typedef struct Raft__Admin__V1__AddRevocationsRequest Raft__Admin__V1__AddRevocationsRequest;
+typedef struct Raft__Admin__V1__ReadRevocationsRequest Raft__Admin__V1__ReadRevocationsRequest;
+typedef struct Raft__Admin__V1__ReadRevocationsResponse Raft__Admin__V1__ReadRevocationsResponse;
 typedef struct Raft__Admin__V1__ReloadCertificatesRequest Raft__Admin__V1__ReloadCertificatesRequest;
 typedef struct Raft__Admin__V1__ReloadCertificatesResponse Raft__Admin__V1__ReloadCertificatesResponse;
 typedef struct Raft__Admin__V1__AddMember Raft__Admin__V1__AddMember;
@@ -599,6 +601,30 @@ struct  Raft__Admin__V1__AddRevocationsRequest
 #define RAFT__ADMIN__V1__ADD_REVOCATIONS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__add_revocations_request__descriptor) \
     , {0,NULL} }
+
+
+/*
+ * Since 0.7.0. Reads the revocations that a node knows, in pieces, as they stand in a backup.
+ */
+struct  Raft__Admin__V1__ReadRevocationsRequest
+{
+  ProtobufCMessage base;
+  uint64_t offset;
+};
+#define RAFT__ADMIN__V1__READ_REVOCATIONS_REQUEST__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__read_revocations_request__descriptor) \
+    , 0 }
+
+
+struct  Raft__Admin__V1__ReadRevocationsResponse
+{
+  ProtobufCMessage base;
+  ProtobufCBinaryData bytes;
+  protobuf_c_boolean is_last;
+};
+#define RAFT__ADMIN__V1__READ_REVOCATIONS_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__read_revocations_response__descriptor) \
+    , {0,NULL}, 0 }
 
 
 /*
@@ -1633,6 +1659,44 @@ Raft__Admin__V1__AddRevocationsRequest *
 void   raft__admin__v1__add_revocations_request__free_unpacked
                      (Raft__Admin__V1__AddRevocationsRequest *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ReadRevocationsRequest methods */
+void   raft__admin__v1__read_revocations_request__init
+                     (Raft__Admin__V1__ReadRevocationsRequest         *message);
+size_t raft__admin__v1__read_revocations_request__get_packed_size
+                     (const Raft__Admin__V1__ReadRevocationsRequest   *message);
+size_t raft__admin__v1__read_revocations_request__pack
+                     (const Raft__Admin__V1__ReadRevocationsRequest   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__read_revocations_request__pack_to_buffer
+                     (const Raft__Admin__V1__ReadRevocationsRequest   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ReadRevocationsRequest *
+       raft__admin__v1__read_revocations_request__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__read_revocations_request__free_unpacked
+                     (Raft__Admin__V1__ReadRevocationsRequest *message,
+                      ProtobufCAllocator *allocator);
+/* Raft__Admin__V1__ReadRevocationsResponse methods */
+void   raft__admin__v1__read_revocations_response__init
+                     (Raft__Admin__V1__ReadRevocationsResponse         *message);
+size_t raft__admin__v1__read_revocations_response__get_packed_size
+                     (const Raft__Admin__V1__ReadRevocationsResponse   *message);
+size_t raft__admin__v1__read_revocations_response__pack
+                     (const Raft__Admin__V1__ReadRevocationsResponse   *message,
+                      uint8_t             *out);
+size_t raft__admin__v1__read_revocations_response__pack_to_buffer
+                     (const Raft__Admin__V1__ReadRevocationsResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Admin__V1__ReadRevocationsResponse *
+       raft__admin__v1__read_revocations_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__admin__v1__read_revocations_response__free_unpacked
+                     (Raft__Admin__V1__ReadRevocationsResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Admin__V1__ReloadCertificatesRequest methods */
 void   raft__admin__v1__reload_certificates_request__init
                      (Raft__Admin__V1__ReloadCertificatesRequest         *message);
@@ -2412,6 +2476,12 @@ typedef void (*Raft__Admin__V1__Safeguards_Closure)
 typedef void (*Raft__Admin__V1__AddRevocationsRequest_Closure)
                  (const Raft__Admin__V1__AddRevocationsRequest *message,
                   void *closure_data);
+typedef void (*Raft__Admin__V1__ReadRevocationsRequest_Closure)
+                 (const Raft__Admin__V1__ReadRevocationsRequest *message,
+                  void *closure_data);
+typedef void (*Raft__Admin__V1__ReadRevocationsResponse_Closure)
+                 (const Raft__Admin__V1__ReadRevocationsResponse *message,
+                  void *closure_data);
 typedef void (*Raft__Admin__V1__ReloadCertificatesRequest_Closure)
                  (const Raft__Admin__V1__ReloadCertificatesRequest *message,
                   void *closure_data);
@@ -2548,6 +2618,8 @@ extern const ProtobufCMessageDescriptor raft__admin__v1__status_response__descri
 extern const ProtobufCMessageDescriptor raft__admin__v1__links__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__read_revocations_request__descriptor;
+extern const ProtobufCMessageDescriptor raft__admin__v1__read_revocations_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor;

@@ -40,3 +40,34 @@ package struct AddRevocationsRequest: Hashable, MappedMessage {
         field(&lists, &message.lists)
     }
 }
+
+/// `raft.admin.v1.ReadRevocationsRequest`.
+package struct ReadRevocationsRequest: Hashable, MappedMessage {
+    package var offset: UInt64
+
+    package init(offset: UInt64) { self.offset = offset }
+
+    package static let format = MessageFormat(raft__admin__v1__read_revocations_request__init, Self(offset: 0))
+    package mutating func map(_ message: inout Raft__Admin__V1__ReadRevocationsRequest, _ field: FieldMapper) {
+        field(&offset, &message.offset)
+    }
+}
+
+/// `raft.admin.v1.ReadRevocationsResponse`.
+package struct ReadRevocationsResponse: Hashable, MappedMessage {
+    package var bytes: [UInt8]
+    package var isLast: Bool
+
+    package init(bytes: [UInt8], isLast: Bool) {
+        self.bytes = bytes
+        self.isLast = isLast
+    }
+
+    package static let format = MessageFormat(
+        raft__admin__v1__read_revocations_response__init, Self(bytes: [], isLast: false),
+        budget: ClientMethods.unpackBudget)
+    package mutating func map(_ message: inout Raft__Admin__V1__ReadRevocationsResponse, _ field: FieldMapper) {
+        field(&bytes, &message.bytes)
+        field(&isLast, &message.is_last)
+    }
+}

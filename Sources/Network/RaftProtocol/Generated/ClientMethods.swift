@@ -92,6 +92,8 @@ package enum ClientMethods {
         id: 29, name: "raft.admin.v1.Node/RepairAgenda", purpose: .admin, roles: [.admin])
     package static let addRevocations = Method(
         id: 31, name: "raft.admin.v1.Node/AddRevocations", purpose: .admin, roles: [.admin])
+    package static let readRevocations = Method(
+        id: 41, name: "raft.admin.v1.Node/ReadRevocations", purpose: .admin, roles: [.admin], also: [.backup])
     package static let held = Method(id: 40, name: "raft.admin.v1.Node/Held", purpose: .admin, roles: [.admin])
     package static let inspectActors = Method(
         id: 60, name: "raft.admin.v1.Node/InspectActors", purpose: .admin, roles: [.admin])
@@ -221,6 +223,9 @@ package enum ClientMethods {
         .init(
             method: addRevocations, kind: .unary, request: "raft.admin.v1.AddRevocationsRequest",
             response: "raft.admin.v1.ReloadCertificatesResponse"),
+        .init(
+            method: readRevocations, kind: .unary, request: "raft.admin.v1.ReadRevocationsRequest",
+            response: "raft.admin.v1.ReadRevocationsResponse"),
         .init(method: held, kind: .unary, request: "raft.admin.v1.HeldRequest", response: "raft.admin.v1.HeldResponse"),
         .init(
             method: inspectActors, kind: .unary, request: "raft.admin.v1.BareCBOR", response: "raft.admin.v1.BareCBOR"),

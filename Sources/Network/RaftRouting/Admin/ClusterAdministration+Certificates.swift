@@ -21,6 +21,18 @@ extension ClusterAdministration {
         }
     }
 
+    /// The revocations of one node, as they stand in a backup. A node before 0.7.0 refuses.
+    package func readRevocations(of endpoint: String) async throws(RaftClientError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        while true {
+            let request = ReadRevocationsRequest(offset: UInt64(bytes.count))
+            let piece = try await router.ask(
+                endpoint, ClientMethods.readRevocations, request.encoded(), nil, decode: ReadRevocationsResponse.init)
+            bytes += piece.bytes
+            if piece.isLast || piece.bytes.isEmpty { return bytes }
+        }
+    }
+
     /// Gives one node revocation lists in PEM, and returns once it has stored them. Safe to repeat.
     package func addRevocations(_ lists: [UInt8], at endpoint: String) async throws(RaftClientError)
         -> ReloadCertificatesResponse

@@ -8,7 +8,7 @@ package struct RevokedSerials: Equatable, Sendable {
     package init() {}
 
     var isEmpty: Bool { byAuthority.isEmpty }
-    var count: Int { byAuthority.values.reduce(0) { $0 + $1.count } }
+    package var count: Int { byAuthority.values.reduce(0) { $0 + $1.count } }
 
     subscript(authority: String) -> Set<String> { byAuthority[authority] ?? [] }
 

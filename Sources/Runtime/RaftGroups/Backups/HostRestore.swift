@@ -51,6 +51,7 @@ package struct HostRestore {
             contents.replicas.append((name, plan, snapshot))
         }
         contents.isOfDrill = generation.isDrill
+        contents.revocations = try backup.file.revocations()
         contents.deleted = backup.deleted
         contents.notes = HostMemory.notes(restoring: generation, saved: elsewhere, on: hosts)
         try contents.write(to: path, cluster: cluster, host: host, incarnation: draw(), fileSystem: fileSystem)

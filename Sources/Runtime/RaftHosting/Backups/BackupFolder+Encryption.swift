@@ -27,7 +27,7 @@ extension BackupFolder {
             pending.removeAll(keepingCapacity: true)
         }
         try PipedProgram(command).run(
-            input: try Self.pieces(of: snapshot, BackupLabel(time: time, cluster: cluster)),
+            input: try pieces(of: snapshot, BackupLabel(time: time, cluster: cluster)),
             output: { bytes in
                 pending += bytes
                 if pending.count >= Self.pieceBytes { try flush() }
@@ -50,9 +50,11 @@ extension BackupFolder {
     private static let pieceBytes = 256 << 10
 
     /// Returns a function that returns the next bytes of the backup's plaintext; nil at the end.
-    private static func pieces(of snapshot: any BackupSource, _ label: BackupLabel) throws -> () throws -> [UInt8]? {
+    private func pieces(of snapshot: any BackupSource, _ label: BackupLabel) throws -> () throws -> [UInt8]? {
         let written = Locked<[UInt8]>([])
-        let writer = try SavedSnapshot.write(label: label) { bytes in written.withLock { $0 += bytes } }
+        let writer = try SavedSnapshot.write(label: label, revocations: revocations()) { bytes in
+            written.withLock { $0 += bytes }
+        }
         var isComplete = false
         return {
             guard !isComplete else { return nil }

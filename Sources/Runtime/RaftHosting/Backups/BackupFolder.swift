@@ -47,6 +47,7 @@ package struct BackupFolder: Sendable {
     var upload: BackupUpload?
     /// See ``BackupOrigin/isCurrent(_:generation:)``.
     var isCurrent: @Sendable (Backup) -> Bool = { _ in true }
+    var revocations: @Sendable () -> BackupRevocations = { BackupRevocations() }
 
     /// A backup is not begun if it would leave less than this many bytes, or a tenth of a smaller disk: the node's own
     /// data may be on the same one.
@@ -148,12 +149,15 @@ package struct BackupFolder: Sendable {
         _ snapshot: any BackupSource, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
     ) throws {
         let writer = try SavedSnapshot.write(
-            path, replacing: true, label: .init(time: time, cluster: cluster), fileSystem: fileSystem)
+            path, replacing: true, label: .init(time: time, cluster: cluster), revocations: revocations(),
+            fileSystem: fileSystem)
         defer { writer.abandon() }
         try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
         try writer.commit(snapshot.manifest)
         Self.dropCache(of: path)
-        try Self.readAll(SnapshotSource(SavedSnapshot(path, fileSystem: fileSystem).reader), progress) { _ in }
+        let saved = try SavedSnapshot(path, fileSystem: fileSystem)
+        try Self.readAll(SnapshotSource(saved.reader), progress) { _ in }
+        _ = try saved.revocations()
     }
 
     /// Uploads a new backup, if this member uploads any. After a failure it stays until the next one is written.

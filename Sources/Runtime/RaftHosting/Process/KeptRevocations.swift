@@ -1,7 +1,7 @@
 internal import Logging
 internal import Raft
 internal import RaftProtocol
-internal import RaftStorage
+package import RaftStorage
 internal import RaftTransport
 
 /// Writes the revocations that a process learns into its data directory.
@@ -18,6 +18,8 @@ final class KeptRevocations: Sendable {
     private let serialFile: RevocationFile
     private let logger: Logger
     private let state = Locked(State())
+    /// What `raft snapshot save` is reading in pieces.
+    private let download = Locked<[UInt8]>([])
 
     init(_ exchange: RevocationExchange, in directory: String, logger: Logger) {
         self.exchange = exchange
@@ -68,6 +70,23 @@ final class KeptRevocations: Sendable {
         state.savedSerials = serials
     }
 
+    /// Takes a time that grows with the revocations.
+    var forBackup: BackupRevocations {
+        let known = exchange.own
+        return BackupRevocations(lists: known.lists, serials: known.serials.encoded)
+    }
+
+    /// A reader whose pieces are from different moments finds that their checksum does not match.
+    func piece(at offset: UInt64) -> ReadRevocationsResponse {
+        download.withLock { all in
+            if offset == 0 || all.isEmpty { all = forBackup.encoded }
+            let rest = all.dropFirst(Int(clamping: offset))
+            let isLast = rest.count <= SnapshotReads.pieceBytes
+            if isLast { all = [] }
+            return ReadRevocationsResponse(bytes: Array(rest.prefix(SnapshotReads.pieceBytes)), isLast: isLast)
+        }
+    }
+
     /// Saves what has arrived since the last time, unless the start has failed. No file is touched afterwards.
     func stop() {
         if state.withLock({ $0.savedLists != nil }) { save() }
@@ -80,6 +99,12 @@ extension SharedServices {
     package func releaseClients(afterHearing otherCount: Int) {
         revocations.exchange.awaitLists(of: otherCount, on: loop.eventLoop) { [weak server] in server?.releaseClients()
         }
+    }
+
+    package var revocationsForBackups: @Sendable () -> BackupRevocations { { [revocations] in revocations.forBackup } }
+
+    func readRevocations(_ call: ServerCall, _ request: ReadRevocationsRequest) {
+        worker.post(Block { [revocations] in call.respond(revocations.piece(at: request.offset).encoded()) })
     }
 
     func addRevocations(_ call: ServerCall, _ request: AddRevocationsRequest) {

@@ -165,7 +165,9 @@ package final class SharedServices: Sendable {
         let thread = resources.thread(named: "raft-backup", isBackground: true)
         let maker = BackupMaker(
             settings,
-            folder: BackupFolder(path: settings.directory, cluster: principal.cluster, node: directory.identity.node),
+            folder: BackupFolder(
+                path: settings.directory, cluster: principal.cluster, node: directory.identity.node,
+                revocations: revocationsForBackups),
             on: thread, logger: logger, origin: origin, clock: { TLSContext.now })
         // On that thread, because a file system that hangs must not delay the start.
         thread.post(

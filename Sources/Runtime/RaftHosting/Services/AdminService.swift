@@ -114,6 +114,9 @@ package struct AdminService<Machine: StateMachine>: Sendable {
 extension ServiceTable {
     package mutating func registerCertificates(_ shared: SharedServices) {
         register(ClientMethods.addRevocations, AddRevocationsRequest.init(decoding:)) { shared.addRevocations($0, $1) }
+        register(ClientMethods.readRevocations, ReadRevocationsRequest.init(decoding:)) {
+            shared.readRevocations($0, $1)
+        }
         let (certificates, audit) = (shared.certificates, shared.audit)
         register(ClientMethods.reloadCertificates, ReloadCertificatesRequest.init(decoding:)) { call, _ in
             audit.serve(call, .certificates, "reload the certificates, lists and rules") { call in

@@ -7,7 +7,7 @@ extension ServiceTable {
     private static let alwaysServed = [
         ClientMethods.status, ClientMethods.changeMembership, ClientMethods.transferLeadership,
         ClientMethods.reloadCertificates, ClientMethods.requestBackupTurn, ClientMethods.pushSnapshot,
-        ClientMethods.addRevocations,
+        ClientMethods.addRevocations, ClientMethods.readRevocations,
     ]
 
     /// The same methods, which answer "unavailable" while the node must not serve.

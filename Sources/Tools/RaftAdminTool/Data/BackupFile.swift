@@ -40,6 +40,15 @@ package struct BackupFile {
         do throws(RaftError) { return try HostBackup(SavedSnapshot(path)) } catch { throw failure(error) }
     }
 
+    /// The number of revoked certificates in it.
+    func revokedCount() throws(Failure) -> Int {
+        var serials = RevokedSerials()
+        do throws(RaftError) { serials.insert(encoded: try SavedSnapshot(path).revocations().serials) } catch {
+            throw failure(error)
+        }
+        return serials.count
+    }
+
     package func failure(_ error: RaftError) -> Failure {
         Failure(.refused, path == name ? error.message : error.message.replacing(path, with: name))
     }

@@ -43,7 +43,8 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
 
     private func show(_ file: String) throws {
         let backup = try BackupFile(file)
-        if let hosts = try backup.ofHosts() { return try show(hosts, of: file, named: backup.name) }
+        let revoked = JSON.Field("revokedCertificates", .number(UInt64(try backup.revokedCount())))
+        if let hosts = try backup.ofHosts() { return try show(hosts, of: file, named: backup.name, revoked) }
         let manifest: SnapshotManifest
         let label: BackupLabel?
         var summary: (any StateSummary)?
@@ -90,13 +91,13 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                 .init("firstRevision", .number(summary?.revisions.lowerBound)),
                 .init("revision", .number(summary?.revisions.upperBound)),
                 .init("permissions", summary.map { .object($0.permissions.stateFields) } ?? .null),
-                .init("cluster", .string(label?.cluster)),
+                .init("cluster", .string(label?.cluster)), revoked,
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }
     }
 
-    private func show(_ backup: HostBackup, of file: String, named name: String) throws {
+    private func show(_ backup: HostBackup, of file: String, named name: String, _ revoked: JSON.Field) throws {
         let label = backup.file.label
         let generation = String(backup.file.manifest.bootstrap ?? 0, radix: 16)
         guard output == .table else {
@@ -107,6 +108,7 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                 .init("file", .string(file)), .init("date", .string((label?.time).map(UTC.text))),
                 .init("generation", .string(generation)), .init("groups", .array(groups)),
                 .init("deleted", .array(backup.deleted.map { .string($0) })), .init("cluster", .string(label?.cluster)),
+                revoked,
             ])
             return try Console.out(all.text + "\n")
         }

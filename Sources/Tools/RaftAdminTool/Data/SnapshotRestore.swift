@@ -65,7 +65,12 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         }
     }
 
-    private func warn(of backup: BackupFile) {
+    private func warn(of backup: BackupFile) throws {
+        if try backup.revokedCount() == 0 {
+            Console.error(
+                "\(backup.name) holds no revocations, like every backup before 0.7.0. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
+            )
+        }
         if !drill, let label = try? SavedSnapshot(backup.path).label, label.isForeign(to: cluster) {
             Console.error(
                 "\(backup.name) is a backup of cluster \(label.cluster ?? ""), not \(cluster). If it is the wrong file, remove \(data) and start nothing. The new cluster cannot stop one of another name"
@@ -127,7 +132,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
-        warn(of: backup)
+        try warn(of: backup)
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
@@ -151,6 +156,6 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
-        warn(of: file)
+        try warn(of: file)
     }
 }

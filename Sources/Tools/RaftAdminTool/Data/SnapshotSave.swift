@@ -47,11 +47,14 @@ struct SnapshotSave: AsyncParsableCommand {
                 return endpoint
             }
             let label = BackupLabel(time: UTC.now, cluster: try await client.status(of: node).cluster)
+            let revocations = try await client.retrying(for: options.timeout.duration) {
+                try await Self.revocations(of: node, client)
+            }
             // Open the file first, so that the node does not create a snapshot in vain.
             let writer = try Self.local {
                 isStreamed
-                    ? try SavedSnapshot.write(label: label, Self.stream)
-                    : try SavedSnapshot.write(file, replacing: replace, label: label)
+                    ? try SavedSnapshot.write(label: label, revocations: revocations, Self.stream)
+                    : try SavedSnapshot.write(file, replacing: replace, label: label, revocations: revocations)
             }
             defer { writer.abandon() }
             let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
@@ -102,6 +105,19 @@ struct SnapshotSave: AsyncParsableCommand {
             )
         }
         return leader.address
+    }
+
+    private static func revocations(of node: String, _ client: AdminClient) async throws -> BackupRevocations {
+        let bytes: [UInt8]
+        do throws(RaftClientError) { bytes = try await client.readRevocations(of: node) } catch {
+            guard error.code == .refused else { throw error }
+            Console.error("the backup holds no revocations, because \(node) needs 0.7.0 to send them")
+            return BackupRevocations()
+        }
+        guard let revocations = BackupRevocations(decoding: bytes) else {
+            throw RaftClientError(.unavailable, "the revocations of \(node) changed while they were read; try again")
+        }
+        return revocations
     }
 
     /// Copies the snapshot, and returns its manifest.

@@ -35,7 +35,7 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/Status": [.admin], "raft.admin.v1.Node/ChangeMembership": [.admin],
         "raft.admin.v1.Node/TriggerSnapshot": [.admin], "raft.admin.v1.Node/PushSnapshot": [.admin],
         "raft.admin.v1.Node/TransferLeadership": [.admin], "raft.admin.v1.Node/ReadSnapshot": [.admin],
-        "raft.admin.v1.Node/AddRevocations": [.admin],
+        "raft.admin.v1.Node/AddRevocations": [.admin], "raft.admin.v1.Node/ReadRevocations": [.admin],
         "raft.admin.v1.Node/Held": [.admin],
         "raft.admin.v1.Node/ReloadCertificates": [.admin], "raft.admin.v1.Node/ListSessions": [.admin],
         "raft.admin.v1.Node/RequestBackupTurn": [.peer], "raft.client.v1.KeyValue/RaiseRevision": [.client],
@@ -45,7 +45,8 @@ struct AuthorisationTests {
 
     /// The methods of the roles that `Role` cannot name.
     static let limited: [CertificateRole: Set<String>] = [
-        .observer: ["Status", "ReadAccess", "ListSessions"], .backup: ["Status", "TriggerSnapshot", "ReadSnapshot"],
+        .observer: ["Status", "ReadAccess", "ListSessions"],
+        .backup: ["Status", "TriggerSnapshot", "ReadSnapshot", "ReadRevocations"],
     ]
 
     let directory: TemporaryDirectory

@@ -15,7 +15,8 @@ import Testing
 struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
-        "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "PushSnapshot",
+        "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "ReadRevocations",
+        "PushSnapshot",
         "Held",
     ]
 
