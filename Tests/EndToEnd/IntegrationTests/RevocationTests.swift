@@ -1,4 +1,5 @@
 import Foundation
+import RaftProtocol
 import RaftTransport
 import TestSupport
 import Testing
@@ -79,6 +80,30 @@ struct RevocationTests {
         try await cluster.stop(1)
         let alone = try await cluster.run("cert", "revoke", "client-app.pem", "--context", ".", "--timeout", "300ms")
         #expect(alone.code == 4 && alone.text.contains("2 revoked"), "\(alone.errors)")
+    }
+
+    @Test(
+        "Revoked members that are a majority stop serving until they are renewed",
+        arguments: ["raft", "CounterExample"])
+    func shutOut(program: String) async throws {
+        let cluster = try await ServedCluster(3)
+        cluster.program = program
+        try await cluster.require("cert", "revoke", "peer-2.pem", "peer-3.pem", "--crl", "data-1.revocations")
+        try await cluster.bootstrap([1, 2, 3])
+        let client = try TLSContext(
+            certificate: cluster.file("client-app.pem"), key: cluster.file("client-app-key.pem"),
+            ca: cluster.file("ca.pem"))
+        func refusal(at id: Int) async -> RPCStatus? {
+            await Probe.call(ClientMethods.callGroup, as: client, at: cluster.addresses[id] ?? "").unsent
+        }
+        for id in [2, 3] {
+            try await eventually("member \(id) stops") { cluster.log(of: id).contains("stops serving") }
+            let status = try #require(await refusal(at: id))
+            #expect(status.code == .unavailable && status.message.contains("revoked"), "\(status)")
+        }
+        try await cluster.require("cert", "rotate", "--cert", "peer-2.pem", "--key", "peer-2-key.pem")
+        try await eventually("member 2 serves again") { await refusal(at: 2) == nil }
+        #expect(await refusal(at: 3) != nil)
     }
 
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")

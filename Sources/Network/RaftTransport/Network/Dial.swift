@@ -168,7 +168,10 @@ final class Dial: @unchecked Sendable {
         let side = ClientSide(
             refusalHint: " (the server does not accept certificate \(tls.principal) for \(purpose.rawValue)\(advice))"
         ) { [self] failure in
-            if let failure { fail(failure.code, failure.message, isRevocation: failure.isRevocation) } else { ready() }
+            guard var failure else { return ready() }
+            failure.message = "\(endpoint): \(failure.message)"
+            failure.wasSent = false
+            finish(.failure(failure))
         }
         let connection = Connection(
             outbox, on: eventLoop, principal: established.principal, isServer: false, greets: isEager,

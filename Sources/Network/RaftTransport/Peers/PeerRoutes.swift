@@ -29,9 +29,15 @@ package struct PeerRoutes: Sendable {
         completion: @escaping @Sendable (Result<RPCConnection, RPCStatus>) -> Void
     ) -> Dial {
         let tls = MemberAddress(address).peer == nil ? nil : peers
-        let dial = Dial(to: endpoint(of: address), tls: tls ?? main, purpose: purpose, on: eventLoop, limits: limits) {
+        let context = tls ?? main
+        let presented = context.current
+        let dial = Dial(to: endpoint(of: address), tls: context, purpose: purpose, on: eventLoop, limits: limits) {
+            revocations?.fence.dialled(address, with: context, presenting: presented, failure: $0.failure)
             if purpose == .peer { revocations?.dialled(address, $0) }
-            completion($0)
+            guard $0.failure == nil, let fence = context.fence else { return completion($0) }
+            // This member may be the only one that has the list that revokes it.
+            RevocationExchange.keepOpen($0, on: eventLoop)
+            completion(.failure(RPCStatus(.unavailable, "\(context.principal): \(fence)", wasSent: false)))
         }
         // Otherwise the clients' authority could issue a member at one of its earlier addresses.
         if isSeparate, tls == nil { dial.refuse("it names no listener for members; add one after a +") }

@@ -45,6 +45,7 @@ package final class RevocationExchange: Sendable {
     /// How long clients wait at a start for members that do not answer.
     private static let patience = Duration.seconds(2)
 
+    let fence: SelfFence
     private let contexts: [TLSContext]
     private let logger: Logger
     private let older = Locked<Set<NodeID>>([])
@@ -62,6 +63,7 @@ package final class RevocationExchange: Sendable {
         contexts = [main] + (peers.map { $0 === main ? [] : [$0] } ?? [])
         self.worker = worker
         self.logger = logger
+        fence = SelfFence(contexts, logger: logger)
         for context in contexts { context.onRevision.set { [weak self] _ in self?.update() } }
         update()
     }
@@ -74,6 +76,7 @@ package final class RevocationExchange: Sendable {
             new.update(from: contexts)
             _ = cached.withLock { exchange(&$0, with: new) }
         }
+        fence.update()
     }
 
     /// Adds revocations from this machine's own disk.
@@ -219,11 +222,16 @@ package final class RevocationExchange: Sendable {
         from members: [NodeID: String], _ routes: PeerRoutes, on loop: any EventLoop, limits: TransportLimits
     ) {
         for (id, address) in members {
-            let dial = routes.dial(to: address, purpose: .peer, on: loop, limits: limits) { result in
-                loop.scheduleTask(in: Self.patience.timeAmount) { withExtendedLifetime(result) {} }
+            let dial = routes.dial(to: address, purpose: .peer, on: loop, limits: limits) {
+                Self.keepOpen($0, on: loop)
             }
             dial.begin(timeout: Self.patience) { $0.node == id ? nil : "it is not node \(id)" }
         }
+    }
+
+    /// Keeps a connection that nothing else uses until the lists have been exchanged.
+    static func keepOpen(_ result: Result<RPCConnection, RPCStatus>, on loop: any EventLoop) {
+        loop.scheduleTask(in: patience.timeAmount) { withExtendedLifetime(result) {} }
     }
 
     private func noteStart(_ change: (inout FirstExchangeRules) -> Void) {

@@ -61,6 +61,8 @@ public struct RPCStatus: Error, Hashable, Sendable, CustomStringConvertible {
     public var wasSent: Bool
     /// With `unauthenticated`: whether a certificate of the handshake is revoked. It is not transmitted.
     package var isRevocation = false
+    /// Whether that is the caller's certificate, according to a server that has proved its identity.
+    var isOwnRevocation = false
 
     static let maximumMessageBytes = 1024
     static let maximumDetailBytes = 4096

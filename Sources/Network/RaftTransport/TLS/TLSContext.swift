@@ -41,6 +41,8 @@ public final class TLSContext: Sendable {
     /// Held while files are read, so that the result of the later of two reloads is kept.
     private let loading = CriticalSection()
     let live = LiveConnections()
+    /// Set by ``SelfFence``.
+    let fenceCause = Locked<String?>(nil)
 
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
     public convenience init(_ files: TLSFiles) throws(RaftError) { try self.init(files, keptLists: []) }
@@ -82,6 +84,12 @@ public final class TLSContext: Sendable {
     /// The contents of the certificate, for status and logs.
     public var certificate: CertificateInfo { current.certificate }
 
+    /// The reason if a list has revoked this side's own certificate.
+    var listedOwnRevocation: String? {
+        let material = current
+        return material.ownRevocation ?? revocations.withLock { $0 }.refusal(of: material.chain)?.text
+    }
+
     /// The expiry times of the loaded files, and the results of reloads.
     public var status: TLSStatus {
         let state = state.withLock { $0 }
@@ -97,7 +105,7 @@ public final class TLSContext: Sendable {
             revokedCount: revocationReport.withLock { $0.all.count },
             reloadCount: state.reloadCount, failureCount: state.failureCount, lastFailure: state.lastFailure,
             droppedCount: state.droppedCount,
-            ownRevocation: state.material.ownRevocation ?? known.refusal(of: state.material.chain)?.text,
+            ownRevocation: listedOwnRevocation ?? fenceCause.withLock { $0 },
             warnings: state.material.identities.warnings + limits + known.skippedLists.abridged(to: 4),
             skippedListCount: known.skippedLists.count,
             validities: Validity.relevant(state.material.validities, now: UTC.now),

@@ -29,6 +29,7 @@ extension SharedServices {
     func answer(_ call: ServerCall, with status: MemberStatus, access: (any AccessSource)?) {
         var status = status
         status.certificates = certificateStatus
+        status.unavailableReason = routes.main.fence ?? status.unavailableReason
         (status.release, status.backups) = (Release.description, backupStatus)
         status.activity = activity.report(server)
         status.activity?.encodedPermissions = access?.encoded() ?? []

@@ -65,7 +65,9 @@ final class NodeCertificates: Sendable {
         status.failureCount += other.failureCount
         status.droppedCount += other.droppedCount
         status.lastFailure = join(status.lastFailure, other.lastFailure)
-        status.ownRevocation = join(status.ownRevocation, other.ownRevocation)
+        if other.ownRevocation != status.ownRevocation {
+            status.ownRevocation = join(status.ownRevocation, other.ownRevocation)
+        }
         return status
     }
 }

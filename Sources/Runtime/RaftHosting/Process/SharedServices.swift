@@ -156,7 +156,8 @@ package final class SharedServices: Sendable {
         scrub(scrubber, disk: disk)
         listeners.metrics?.open { [self] in page(of: $0, store) }
         let readiness = Locked(ReadinessRules())
-        listeners.health?.open { answer in
+        listeners.health?.open { [tls = routes.main] answer in
+            if let fence = tls.fence { return answer(Readiness(unavailable: fence)) }
             store.observeHealth { observation in answer(readiness.withLock { $0.judge(observation) }) }
         }
     }

@@ -319,6 +319,7 @@ final class ClientSide: ConnectionSide {
         var unsent = RPCStatus(
             connection.isRefused || connection.isStranger ? .unauthenticated : .unavailable, reason, wasSent: false)
         unsent.isRevocation = connection.isRevoked
+        unsent.isOwnRevocation = connection.isRevoked
         connection.outbox.end(with: unsent)
         onReady?(unsent)
         onReady = nil

@@ -41,7 +41,12 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             return
         }
         if let page = service.page { return serve(page, established, context) }
-        if let open = service.open { return serve(open, established, context) }
+        let fence = server.tls.fence(against: established.principal)
+        if let open = service.open {
+            serve(open, established, context)
+            if fence != nil { context.close(promise: nil) }
+            return
+        }
         let isPeer = established.applicationProtocol.isBetweenMembers
         let memory = isPeer ? nil : server.makeMemory(for: established.principal, on: context.channel)
         let outbox = Outbox(eventLoop: context.eventLoop, memory: memory)
@@ -53,11 +58,14 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
         let refusal = server.connections.settle(
             place, isPeer: isPeer, channel: context.channel, ending: .gracefully(outbox))
         let connection = Connection(
-            outbox, on: context.eventLoop, principal: established.principal, isServer: true, greets: refusal == nil,
+            outbox, on: context.eventLoop, principal: established.principal, isServer: true,
+            greets: refusal == nil && fence == nil,
             isBetweenMembers: isPeer, generations: isPeer ? nil : server.generation.map(GenerationExchange.serving),
             limits: server.limits, side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(self))
-        if let refusal {
+        if let fence {
+            connection.refuse(fence, code: .unavailable)
+        } else if let refusal {
             server.refuse(.places, "\(refusal) (\(established.principal))", context.channel)
             connection.refuse(
                 "no room for another connection: \(refusal); reuse an open one, or try another node",
