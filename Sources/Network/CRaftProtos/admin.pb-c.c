@@ -4335,7 +4335,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__safeguards__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__add_revocations_request__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__admin__v1__add_revocations_request__field_descriptors[2] =
 {
   {
     "lists",
@@ -4349,14 +4349,27 @@ static const ProtobufCFieldDescriptor raft__admin__v1__add_revocations_request__
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "uncertain_serials",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__AddRevocationsRequest, uncertain_serials),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__add_revocations_request__field_indices_by_name[] = {
   0,   /* field[0] = lists */
+  1,   /* field[1] = uncertain_serials */
 };
 static const ProtobufCIntRange raft__admin__v1__add_revocations_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descriptor =
 {
@@ -4366,7 +4379,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__add_revocations_request__descr
   "Raft__Admin__V1__AddRevocationsRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__AddRevocationsRequest),
-  1,
+  2,
   raft__admin__v1__add_revocations_request__field_descriptors,
   raft__admin__v1__add_revocations_request__field_indices_by_name,
   1,  raft__admin__v1__add_revocations_request__number_ranges,
@@ -4480,7 +4493,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_request__d
   (ProtobufCMessageInit) raft__admin__v1__reload_certificates_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__reload_certificates_response__field_descriptors[2] =
+static const ProtobufCFieldDescriptor raft__admin__v1__reload_certificates_response__field_descriptors[3] =
 {
   {
     "certificates",
@@ -4506,15 +4519,28 @@ static const ProtobufCFieldDescriptor raft__admin__v1__reload_certificates_respo
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "still_admitted",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReloadCertificatesResponse, still_admitted),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__reload_certificates_response__field_indices_by_name[] = {
   0,   /* field[0] = certificates */
   1,   /* field[1] = dropped_count */
+  2,   /* field[2] = still_admitted */
 };
 static const ProtobufCIntRange raft__admin__v1__reload_certificates_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__descriptor =
 {
@@ -4524,7 +4550,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__
   "Raft__Admin__V1__ReloadCertificatesResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ReloadCertificatesResponse),
-  2,
+  3,
   raft__admin__v1__reload_certificates_response__field_descriptors,
   raft__admin__v1__reload_certificates_response__field_indices_by_name,
   1,  raft__admin__v1__reload_certificates_response__number_ranges,

@@ -106,6 +106,27 @@ struct RevocationTests {
         #expect(await refusal(at: 3) != nil)
     }
 
+    @Test("A serial of another authority is not reported as revoked")
+    func otherAuthority() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.shell(
+            """
+            $RAFT cert ca --name staff --cert staff.crt --key staff.key
+            cat staff.crt >>ca.pem
+            $RAFT cert issue --cluster test --role admin --name ann --cert thief.crt --key thief.key --ca staff.crt --ca-key staff.key
+            """)
+        try await cluster.bootstrap([1])
+        #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
+        let serial = try CertificateInfo.inspect(cluster.file("thief.crt")).serial
+        let wrong = try await cluster.run("cert", "revoke", "--serial", serial, "--context", ".", "--timeout", "60s")
+        #expect(wrong.code == 1 && wrong.errors.contains("staff stays valid"), "\(wrong.errors)")
+        try await cluster.require(
+            "cert", "revoke", "--serial", serial, "--context", ".", "--ca", "staff.crt", "--ca-key", "staff.key")
+        #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
+        let unknown = try await cluster.run("cert", "revoke", "--serial", "1234", "--context", ".", "--timeout", "60s")
+        #expect(unknown.code == 0 && unknown.errors.contains("has no certificate with the serial 1234"))
+    }
+
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")
     func forwarded() async throws {
         let cluster = try await ServedCluster(2, electionTimeout: .seconds(2))

@@ -597,10 +597,14 @@ struct  Raft__Admin__V1__AddRevocationsRequest
    * PEM.
    */
   ProtobufCBinaryData lists;
+  /*
+   * Since 0.7.0. Serial numbers in lowercase hex, separated by spaces, of which the sender does not know the authority.
+   */
+  char *uncertain_serials;
 };
 #define RAFT__ADMIN__V1__ADD_REVOCATIONS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__add_revocations_request__descriptor) \
-    , {0,NULL} }
+    , {0,NULL}, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -648,10 +652,14 @@ struct  Raft__Admin__V1__ReloadCertificatesResponse
    * The number of connections that were closed because the other side is no longer accepted.
    */
   uint64_t dropped_count;
+  /*
+   * Since 0.7.0. Names a recent caller's certificate that has one of the uncertain_serials, and is not revoked.
+   */
+  char *still_admitted;
 };
 #define RAFT__ADMIN__V1__RELOAD_CERTIFICATES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__reload_certificates_response__descriptor) \
-    , NULL, 0 }
+    , NULL, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__AddMember

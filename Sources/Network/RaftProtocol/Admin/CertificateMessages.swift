@@ -32,6 +32,7 @@ package struct ReloadCertificatesRequest: Hashable, MappedMessage {
 package struct ReloadCertificatesResponse: Hashable, MappedMessage {
     package var certificates: MemberStatus.Certificates
     package var droppedCount: UInt64
+    package var stillAdmitted: String?
 
     package init(certificates: MemberStatus.Certificates, droppedCount: UInt64) {
         self.certificates = certificates
@@ -47,5 +48,6 @@ package struct ReloadCertificatesResponse: Hashable, MappedMessage {
         if found == nil { field.refusal = RPCStatus(.invalidArgument, "the answer contains no certificates") }
         certificates = found ?? certificates
         field(&droppedCount, &message.dropped_count)
+        field(&stillAdmitted, &message.still_admitted)
     }
 }

@@ -31,6 +31,7 @@ package struct Safeguards: Hashable, MappedMessage {
 /// `raft.admin.v1.AddRevocationsRequest`.
 package struct AddRevocationsRequest: Hashable, MappedMessage {
     package var lists: [UInt8]
+    package var uncertainSerials: [String] = []
 
     package init(lists: [UInt8]) { self.lists = lists }
 
@@ -38,6 +39,8 @@ package struct AddRevocationsRequest: Hashable, MappedMessage {
         raft__admin__v1__add_revocations_request__init, Self(lists: []), budget: ClientMethods.unpackBudget)
     package mutating func map(_ message: inout Raft__Admin__V1__AddRevocationsRequest, _ field: FieldMapper) {
         field(&lists, &message.lists)
+        let serials = field.value(uncertainSerials.joined(separator: " "), &message.uncertain_serials)
+        uncertainSerials = serials.split(separator: " ").map(String.init)
     }
 }
 

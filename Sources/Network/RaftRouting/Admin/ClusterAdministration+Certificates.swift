@@ -34,11 +34,14 @@ extension ClusterAdministration {
     }
 
     /// Gives one node revocation lists in PEM, and returns once it has stored them. Safe to repeat.
-    package func addRevocations(_ lists: [UInt8], at endpoint: String) async throws(RaftClientError)
+    package func addRevocations(_ lists: [UInt8], uncertainSerials: [String] = [], at endpoint: String)
+        async throws(RaftClientError)
         -> ReloadCertificatesResponse
     {
-        try await router.ask(
-            endpoint, ClientMethods.addRevocations, AddRevocationsRequest(lists: lists).encoded(), nil,
+        var request = AddRevocationsRequest(lists: lists)
+        request.uncertainSerials = uncertainSerials
+        return try await router.ask(
+            endpoint, ClientMethods.addRevocations, request.encoded(), nil,
             decode: ReloadCertificatesResponse.init)
     }
 }

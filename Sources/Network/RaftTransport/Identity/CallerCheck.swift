@@ -43,6 +43,12 @@ package struct CallerCheck: Sendable {
         return nil
     }
 
+    /// Names a certificate with one of these serial numbers that has called this member, and would be admitted again.
+    package func stillAdmitted(_ serials: Set<String>) -> String? {
+        let links = contexts.flatMap { $0.recentCertificates.withLock { $0 }.links(withSerials: serials) }
+        return links.filter { !isRevoked($0) }.map { "certificate \($0.id.serial) of \($0.issuer)" }.min()
+    }
+
     private static func hasRevocations(_ context: TLSContext) -> Bool {
         context.files.crl != nil || context.revocations.withLock { !$0.isEmpty }
     }

@@ -41,6 +41,7 @@ public final class TLSContext: Sendable {
     /// Held while files are read, so that the result of the later of two reloads is kept.
     private let loading = CriticalSection()
     let live = LiveConnections()
+    let recentCertificates = Locked(RecentCertificates())
     /// Set by ``SelfFence``.
     let fenceCause = Locked<String?>(nil)
 

@@ -91,6 +91,7 @@ final class TLSSession: TLSRecords, @unchecked Sendable {
             context.live.remove(connection)
             return .refused(reason)
         }
+        if isServer { context.recentCertificates.withLock { $0.insert(ChainLink.all(in: verified)) } }
         return .standing(connection) { [context] in context.live.remove(connection) }
     }
 

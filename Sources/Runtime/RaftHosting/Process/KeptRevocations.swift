@@ -121,8 +121,9 @@ extension SharedServices {
                     if let shortfall = revocations.exchange.shortfall(of: request.lists) {
                         return call.fail(RPCStatus(refusing: shortfall))
                     }
-                    let response = ReloadCertificatesResponse(
+                    var response = ReloadCertificatesResponse(
                         certificates: certificateStatus, droppedCount: UInt64(dropped.count))
+                    response.stillAdmitted = callers.stillAdmitted(Set(request.uncertainSerials))
                     call.respond(response.encoded())
                 })
         }

@@ -61,8 +61,11 @@ extension CertRevoke {
         )
     }
 
-    /// Fails unless every endpoint has stored the list.
-    func send(to checked: Result<[String], Failure>, _ options: ClientOptions, of authority: CertificateAuthority)
+    /// Fails unless every endpoint has stored the list, and none knows that a serial is of another authority.
+    func send(
+        to checked: Result<[String], Failure>, _ options: ClientOptions, of authority: CertificateAuthority,
+        uncertainSerials: [String]
+    )
         async throws
     {
         let repeatAdvice = "no member has confirmed the list; send it with `raft cert revoke --context FILE`"
@@ -74,7 +77,8 @@ extension CertRevoke {
         let own = OfflineRevocations(lists: all, authorities: [signer]).neededLists
         let answers = try await options.withAdmin(admitsRevoked: true) { client, _ in
             await client.askEach(endpoints) { endpoint in
-                let answer = try await client.addRevocations(Array((all + signer).utf8), at: endpoint)
+                let answer = try await client.addRevocations(
+                    Array((all + signer).utf8), uncertainSerials: uncertainSerials, at: endpoint)
                 // It has taken some list, which may be that of another authority.
                 if own != all { _ = try await client.addRevocations(Array((own + signer).utf8), at: endpoint) }
                 return answer
@@ -84,6 +88,12 @@ extension CertRevoke {
             let answer = CertReload.Answer(
                 endpoint: endpoint, result: result.map { ($0.certificates, $0.droppedCount) })
             try Console.out(answer.line + "\n", orExitWith: .unwritten)
+        }
+        if let valid = answers.compactMap({ try? $0.result.get().stillAdmitted }).first {
+            throw Failure(
+                .refused,
+                "\(MemberText.escaped(valid)) stays valid. Which authority is meant? For that one, \(Self.otherAuthorityAdvice). For this one, add --ca ca.pem"
+            )
         }
         let errors = answers.compactMap(\.result.failure)
         guard let error = errors.first else { return }

@@ -42,7 +42,7 @@ struct CertRevoke: AsyncParsableCommand {
         transform: { try TimeArgument(parsing: $0) })
     var timeout = TimeArgument(.seconds(5))
     @Option(help: ArgumentHelp("The file with the revocation lists.", valueName: "file")) var crl = "crl.pem"
-    @Option(help: ArgumentHelp("The authority's certificate.", valueName: "file")) var ca = "ca.pem"
+    @Option(help: ArgumentHelp("The authority's certificate. Default: ca.pem.", valueName: "file")) var ca: String?
     @Option(help: ArgumentHelp("The authority's key.", valueName: "file")) var caKey = "ca-key.pem"
     @Option(help: "The validity of the list in days. Only nodes with --crl need a valid one.") var days = 30
 
@@ -69,13 +69,14 @@ struct CertRevoke: AsyncParsableCommand {
     private func revoke() async throws {
         var options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
         options?.timeout = timeout
-        let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca, key: caKey) }
+        let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca ?? "ca.pem", key: caKey) }
         let chosen = try BundleCommand.local { try choose(in: folder) }
+        let uncertain = uncertainSerials(in: folder)
         if let options {
             let endpoints = try await checkCluster(options, folder, chosen)
             try writeList(revoking: chosen, in: folder)
             if case .failure = endpoints { warnOfUncheckedMembers(chosen) }
-            try await send(to: endpoints, options, of: folder.authority)
+            try await send(to: endpoints, options, of: folder.authority, uncertainSerials: uncertain)
         } else {
             try writeList(revoking: chosen, in: folder)
             warnOfUncheckedMembers(chosen)
@@ -84,6 +85,21 @@ struct CertRevoke: AsyncParsableCommand {
             }
         }
         try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
+        guard !uncertain.isEmpty else { return }
+        // Scripts of earlier releases revoke such serials correctly, so doubt alone must not fail the command.
+        Console.error(
+            "\(folder.path) has no certificate with the serial \(uncertain.joined(separator: ", ")). If its issuer in the audit log is not the issuer of this list, it stays valid; \(Self.otherAuthorityAdvice)"
+        )
+    }
+
+    static let otherAuthorityAdvice =
+        "repeat the command with the --ca and --ca-key of that authority, or remove it from every CA file"
+
+    /// The serials of which neither the operator nor the folder names the authority.
+    private func uncertainSerials(in folder: AuthorityFolder) -> [String] {
+        guard ca == nil, !serial.isEmpty else { return [] }
+        let known = Set(folder.issued().map(\.info.serial))
+        return serial.filter { !known.contains($0) }
     }
 
     private func writeList(revoking chosen: [AuthorityFolder.Issued], in folder: AuthorityFolder) throws {
@@ -114,7 +130,7 @@ struct CertRevoke: AsyncParsableCommand {
         guard let first = left.first else { return }
         throw Failure(
             .refused,
-            "\(left.map(\.path).joined(separator: ", ")) stays valid, because \(first.info.issuer) has issued it; repeat the command with the --ca and --ca-key of that authority, or remove it from every CA file"
+            "\(left.map(\.path).joined(separator: ", ")) stays valid, because \(first.info.issuer) has issued it; \(Self.otherAuthorityAdvice)"
         )
     }
 

@@ -64,6 +64,13 @@ final class ServedCluster {
         return text
     }
 
+    /// Runs a script in the directory. Each of its commands must succeed.
+    @discardableResult func shell(_ script: String) async throws -> String {
+        let ending = try await RaftProgram.shell("set -e\n" + script, in: directory.path)
+        guard ending.code == 0 else { throw Unexpected("\(script): \(ending.code) \(ending.errors)") }
+        return ending.text
+    }
+
     /// Starts a node and returns once it listens.
     func start(_ id: Int, data: String, _ options: String..., openFiles: Int? = nil) async throws {
         try await start(id, data: data, options: options, openFiles: openFiles)
