@@ -12,6 +12,8 @@ package struct CallerOrigin: Sendable {
     private var names = ""
     /// The member that has passed the call on.
     private var member: String?
+    /// Further fields of an audit record.
+    private var callerFields: [(String, String)] = []
     /// `raft.peer.v1.CallerOrigin`; empty if the caller's certificate is unknown.
     package private(set) var encoded: [UInt8] = []
 
@@ -39,6 +41,15 @@ package struct CallerOrigin: Sendable {
         encoded = bytes
     }
 
+    /// The released records of a node describe the connection of the member that has forwarded, so the caller gets further fields.
+    func asRecordedByNode(via member: Principal) -> CallerOrigin {
+        var origin = member.origin
+        origin.member = member.uri
+        origin.encoded = encoded
+        if !encoded.isEmpty { origin.callerFields = fields.filter { $0.0 != "via" }.map { ("caller_" + $0, $1) } }
+        return origin
+    }
+
     /// For calls from several connections that travel together.
     package var withoutAddress: CallerOrigin {
         var origin = self
@@ -55,7 +66,7 @@ package struct CallerOrigin: Sendable {
         return [
             ("via", member), ("address", address), ("certificate", names), ("serial", leaf.id.serial),
             ("issuer", leaf.issuer),
-        ].compactMap { name, value in value.map { (name, $0) } }
+        ].compactMap { name, value in value.map { (name, $0) } } + callerFields
     }
 
     /// The result has at most 4 KiB, because every release decodes a forwarded write within 16 KiB.

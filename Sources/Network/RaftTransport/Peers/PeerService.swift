@@ -90,8 +90,7 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
-        // Readers of released audit logs expect the member's connection here. That member's own record describes the caller.
-        principal.origin = try CallerOrigin(decoding: [], via: call.principal)
+        principal.origin = principal.origin.asRecordedByNode(via: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 
