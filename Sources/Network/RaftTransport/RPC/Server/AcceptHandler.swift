@@ -43,8 +43,9 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
         if let page = service.page { return serve(page, established, context) }
         let fence = server.tls.fence(against: established.principal)
         if let open = service.open {
-            serve(open, established, context)
-            if fence != nil { context.close(promise: nil) }
+            guard fence != nil else { return serve(open, established, context) }
+            // With a place, the handshake does not count as one that has failed.
+            if hasRoom(established, context, .atOnce) { context.close(promise: nil) }
             return
         }
         let isPeer = established.applicationProtocol.isBetweenMembers
