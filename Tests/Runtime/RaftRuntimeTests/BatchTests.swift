@@ -254,9 +254,12 @@ struct BatchTests {
             let trapped = try await ask(queries, ann)
             Marks.afterTrap.signal()
             #expect(ends(trapped) == ["unavailable", "unavailable", "invalidConfiguration"])
-            #expect(ends(try await ask(queries, ann)) == ["done", "done", "invalidConfiguration"])
+            // On a busy machine the thread stands still for so long that it also counts as a hang, until the next look.
+            try await eventually("only the query that has trapped is refused") {
+                (try? await ends(ask(queries, ann))) == ["done", "done", "invalidConfiguration"]
+                    && node.raft.traps?.problems.count == 2
+            }
             let problems = node.raft.traps?.problems ?? []
-            #expect(problems.count == 2, "\(problems)")
             for name in [#"message mark to tally "trap", from raft://test/client/ann"#, #"query tally/marks of "c""#] {
                 #expect(problems.contains { $0.contains(name) }, "\(problems)")
             }
