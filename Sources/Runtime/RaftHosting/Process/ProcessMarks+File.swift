@@ -27,16 +27,12 @@ extension ProcessMarks {
     }
 
     /// Logs the entries in which the last process has ended for no known reason.
-    func logSuspects(in directory: String, hasGroups: Bool, to logger: Logger) {
+    func logSuspects(hasGroups: Bool, to logger: Logger) {
         for suspect in lastEnd.suspects {
             guard let entry = suspect.entry else { continue }
             let group = MemberText.escaped(Trap.group(of: suspect.cluster))
-            let remedy =
-                hasGroups
-                ? "stop the hosts of the group and run `raft log skip \(entry) --group \(group) --data DIR` for each"
-                : "stop all members and run `raft log skip \(entry) --data DIR` for each. `raft log dump --data \(directory) --from \(entry.index) --through \(entry.index)` shows the command"
             logger.warning(
-                "the last process ended while it applied entry \(entry)\(hasGroups ? " of group \(group)" : ""). If every start names this entry, the state machine crashes on it: correct the program, or \(remedy)"
+                "the last process ended while it applied entry \(entry)\(hasGroups ? " of group \(group)" : ""). If every start names this entry, it may hang or need too much memory: see docs/library/traps.md"
             )
         }
     }

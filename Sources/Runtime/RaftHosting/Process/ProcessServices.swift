@@ -52,7 +52,7 @@ extension ProcessServices {
         }
         let build = "\(settings.system.build) \(configuration.applicationVersion)"
         let marks = openMarks(build: build)
-        marks?.logSuspects(in: directory.path, hasGroups: hasGroups, to: logger)
+        marks?.logSuspects(hasGroups: hasGroups, to: logger)
         onClose { marks?.scopes.explainEnd() }
         let ledger = TrapLedger(
             traps, build: build, applied: marks?.applied, scopes: marks?.scopes,
@@ -67,7 +67,7 @@ extension ProcessServices {
         every(HangWatch.interval, atOnce: false) {
             [weak self, logger, fileLoop, endsAfterHang = settings.endsAfterHang] in
             for hang in ledger.hangs.look() { logger.error("\(Self.place(hang.cluster))\(hang.text)") }
-            if ledger.isHolding { fileLoop.post(Block { ledger.forgetOldHangs() }) }
+            fileLoop.post(Block { ledger.tick() })
             guard endsAfterHang, let hang = ledger.hangs.endless, !isEnding.withLock({ exchange(&$0, with: true) })
             else { return }
             logger.error("\(Self.place(hang.cluster))\(hang.text); this process ends, so that it can be restarted")

@@ -6,9 +6,7 @@ struct RepeatedKills: Episode {
 
     func run() throws {
         let moment = world.pick(Moment.allCases)
-        var count = world.pick([1, 2, 4, 6])
-        // Known faults: two kills hold an effect, and one kill holds a slow query.
-        if !world.provokesKnownFaults, moment != .start { count = moment == .effect ? 1 : 0 }
+        let count = world.pick([1, 2, 4, 6])
         world.say("\(count) kills, each during a \(moment)")
         if world.chance(50) { try Audit(world: world).drain() }
         let account = world.pick(SimulatedBank.allAccounts)
@@ -17,8 +15,8 @@ struct RepeatedKills: Episode {
             world.program.isPartnerSlow = true
             world.pay(from: account, [(.announced, account)])
         }
-        for round in 0..<max(count, 1) {
-            guard let host = try awaitMoment(moment, of: account, on: victim), round < count else { continue }
+        for _ in 0..<count {
+            guard let host = try awaitMoment(moment, of: account, on: victim) else { continue }
             host.crash(losingPower: world.chance(20))
         }
         world.program.isPartnerSlow = false

@@ -10,7 +10,7 @@ struct LogSkip<Server: ServerData>: ParsableCommand {
                 stops, also after each restart, and names the entry. First try the version that wrote it, or a later one.
 
                 Stop all members, run this command on the data directory of each, and start them again. The skipped command has \
-                no effect; its caller got an error that the outcome is unknown. The command is refused if the member has already \
+                no effect, so an acknowledged write is lost if any member has ever applied it. The command is refused if the member has already \
                 applied the entry, because the members' states would then differ for good. For a program's own state machine, \
                 it can tell that only from the snapshots.
 
@@ -30,6 +30,9 @@ struct LogSkip<Server: ServerData>: ParsableCommand {
         let (node, left) = try skip(isKeyValue)
         try Console.out(
             "node \(node) skips entry \(entry.id): \(EntryView(left, server: isKeyValue ? Server.self : nil).text)\nrun this command for every other member before you start any of them\n"
+        )
+        Console.error(
+            "if any member has ever applied this entry, its caller may have been answered, and skipping it loses that acknowledged write"
         )
     }
 

@@ -31,7 +31,7 @@ package enum OfflineReplay {
             else { continue }
             throw RaftError(
                 .stateMachine,
-                "the program has trapped at entry \(place.entry), which a recovery applies; correct the program or use `raft log skip` first"
+                "the program has trapped at entry \(place.entry), which a recovery applies; correct the program first"
             )
         }
         let loop = OfflineLoop()

@@ -45,10 +45,13 @@ package final class HangWatch: Sendable {
     static let hangCount = 7
     /// After half a minute. Hosts that hang together end a further ten seconds apart.
     static let endlessCount = 60
+    /// A note is repeated after this many looks, and counts for long enough to outlast an election.
+    static let repeatCount = 6
+    static let noteLifetime = Duration.seconds(10)
 
     let running = Locked<[ObjectIdentifier: TrapScope]>([:])
-    /// By their numbers, how often the holds of hangs were seen.
-    fileprivate let ages = Locked<[UInt64: Int]>([:])
+    /// When the last note about each hang has arrived, by its number.
+    let heardAt = Locked<[UInt64: Duration]>([:])
     private let suspects = Locked<[ObjectIdentifier: Suspect]>([:])
 
     package var all: [Hang] {
@@ -91,9 +94,9 @@ package final class HangWatch: Sendable {
         guard let subject = suspect.finding?.subject.after(suspect.count < Self.endlessCount ? .hang : .endlessHang)
         else { return }
         let traps = suspect.scope.traps
-        if suspect.count == Self.holdCount || suspect.count == Self.endlessCount {
-            let number = traps.ledger.drawNumber()
-            suspect.holds.append(number)
+        let isNew = suspect.count == Self.holdCount || suspect.count == Self.endlessCount
+        if isNew { suspect.holds.append(traps.ledger.drawNumber()) }
+        if let number = suspect.holds.last, isNew || suspect.count.isMultiple(of: Self.repeatCount) {
             traps.send(.hold(number: number, build: traps.ledger.build, subject)) { _ in }
         }
         if suspect.count == Self.hangCount, suspect.scope.blocksReplica { traps.retire(because: subject.report) }
@@ -103,18 +106,5 @@ package final class HangWatch: Sendable {
         guard !suspect.holds.isEmpty else { return }
         if suspect.count >= Self.hangCount, suspect.scope.blocksReplica { suspect.scope.traps.retire(because: nil) }
         for number in suspect.holds { suspect.scope.traps.withdraw(number) }
-    }
-}
-
-extension TrapLedger {
-    /// Call it after each ``HangWatch/interval``; it may wait for the disk. A member can miss the end of a hang, such as
-    /// behind a snapshot. So it forgets the first hold when the second must long have come.
-    package func forgetOldHangs() {
-        let numbers = held.filter { $0.subject.failure == .hang }.map(\.number)
-        let old = hangs.ages.withLock { ages in
-            ages = Dictionary(numbers.map { ($0, (ages[$0] ?? 0) + 1) }) { first, _ in first }
-            return ages.filter { $0.value > 2 * HangWatch.endlessCount }
-        }
-        if !old.isEmpty { change { $0.removeAll { old[$0.number] != nil } } }
     }
 }

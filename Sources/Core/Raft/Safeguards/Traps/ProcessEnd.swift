@@ -6,7 +6,7 @@ package struct ProcessEnd: Sendable {
         package var entry: LogID?
 
         func isSuspected(by trap: Trap, of build: String) -> Bool {
-            trap.state == .suspected && trap.cluster == cluster && trap.build == build
+            trap.state == .suspected && trap.place == nil && trap.cluster == cluster && trap.build == build
                 && trap.subject.activity == subject.activity && trap.subject.item == subject.item
         }
     }
@@ -20,12 +20,10 @@ package struct ProcessEnd: Sendable {
 
     package init() {}
 
-    /// The suspects that must not run again.
+    /// How long after a start some work waits, if this many processes have ended during it.
     ///
-    /// One end proves nothing, because any process can be killed. Effects begin again together after each end, so an effect
-    /// is blamed only if nothing else was running for the second time.
-    func blamed(after traps: [Trap], of build: String) -> [Work] {
-        let repeated = suspects.filter { work in traps.contains { work.isSuspected(by: $0, of: build) } }
-        return repeated.filter { $0.entry != nil || repeated.count == 1 }
+    /// Any process can be killed, so ends prove nothing, and the work is always tried again.
+    static func pause(afterEnds count: Int) -> Duration {
+        count < 2 ? .zero : .seconds(min(1 << min(count - 1, 9), 300))
     }
 }

@@ -18,7 +18,11 @@ extension ReplicaTraps {
     package func begin(effect subject: TrapSubject) throws(RaftError) -> EffectMark {
         if let refusal = refusal(of: subject) { throw refusal }
         let work = ProcessEnd.Work(cluster: cluster, subject: subject)
-        let endCount = ledger.all.count { work.isSuspected(by: $0, of: ledger.build) }
+        let endCount = ledger.endCount(during: work)
+        if endCount > 0, ledger.delays(work) {
+            throw RaftError(
+                .unavailable, "\(endCount) processes have ended during it, so it is tried again after a pause")
+        }
         if endCount >= Self.endCountOfTrial, ledger.isTryingSuspect.exchange(true, ordering: .relaxed) {
             throw RaftError(
                 .unavailable, "the process has ended twice during several effects, so they run one at a time")

@@ -185,7 +185,25 @@ package final class ReplicaTraps: @unchecked Sendable {
         }
         noteVersion(start.configurations.last?.configuration.policy.applicationVersion ?? 0)
         for work in ledger.unrecorded.withLock({ $0.removeValue(forKey: cluster) }) ?? [] { recordCulprit(work) }
+        for work in ledger.suspectedEntries where work.cluster == cluster { delayIfSuspect(work) }
     }
+
+    /// Makes the replica pause before an entry, so that a host serves its other groups between two ends.
+    private func delayIfSuspect(_ work: ProcessEnd.Work) {
+        guard let entry = work.entry, isNew(entry.index), delays(entry),
+            !atEntries.contains(where: { $0.place?.entry == entry })
+        else { return }
+        var trap = makeTrap(work.subject.after(.ending), at: entry, as: .unfinished)
+        trap.state = .suspected
+        add(trap)
+    }
+
+    func delays(_ entry: LogID) -> Bool {
+        ledger.delays(ProcessEnd.Work(cluster: cluster, subject: TrapSubject(unread: entry), entry: entry))
+    }
+
+    /// Whether this replica has certainly never applied an entry, in any run.
+    func isNew(_ index: LogIndex) -> Bool { index.rawValue > appliedBound.load(ordering: .acquiring) }
 
     /// Does nothing if the last process has recorded it itself.
     private func recordCulprit(_ work: ProcessEnd.Work) {
@@ -194,10 +212,7 @@ package final class ReplicaTraps: @unchecked Sendable {
         } else {
             guard refusal(of: work.subject) == nil else { return }
         }
-        var subject = work.subject
-        let isKill = subject.failure == .ending
-        if isKill, work.entry == nil { subject = subject.adding(", or has trapped in other code while it ran") }
-        let trap = makeTrap(subject, at: work.entry, as: isKill ? .unfinished : nil)
+        let trap = makeTrap(work.subject, at: work.entry, as: nil)
         // The replica will promise not to apply the entry, and must remember that after any crash.
         if !add(trap), trap.place?.standing == .neverApplied { forget(trap) }
     }
@@ -228,9 +243,9 @@ package final class ReplicaTraps: @unchecked Sendable {
     private func makeTrap(_ subject: TrapSubject, at entry: LogID?, as standing: Trap.Standing?) -> Trap {
         var trap = Trap(number: ledger.drawNumber(), cluster: cluster, build: ledger.build, subject: subject)
         if let entry {
-            let isNew = entry.index.rawValue > appliedBound.load(ordering: .acquiring)
             trap.place = Trap.Place(
-                entry: entry, incarnation: own, standing: standing ?? (isNew ? .neverApplied : .perhapsApplied))
+                entry: entry, incarnation: own,
+                standing: standing ?? (isNew(entry.index) ? .neverApplied : .perhapsApplied))
         } else {
             trap.state = state(ofHold: subject)
         }
@@ -247,15 +262,20 @@ package final class ReplicaTraps: @unchecked Sendable {
     }
 
     private func state(ofHold subject: TrapSubject) -> Trap.State {
-        if subject.activity == .state || subject.failure == .hang { return .local }
+        if subject.activity == .state || subject.isHang { return .local }
         return versionInForce.load(ordering: .relaxed) < programVersion ? .sharedBeforeVersion : .shared
     }
 
     /// Takes over the hold of another member. An operator's release outlasts a replay of the note.
     func learn(_ subject: TrapSubject, number: UInt64, build: String) {
         guard build == ledger.build else { return }
+        ledger.hangs.heardAt.withLock { $0[number] = nil }
         ledger.change { traps in
-            guard !traps.contains(where: { $0.number == number }) else { return }
+            if let at = traps.firstIndex(where: { $0.number == number }) {
+                // The hang goes on, although its notes did not arrive for a while.
+                if traps[at].state == .suspected { traps[at].state = .local }
+                return
+            }
             traps.append(
                 Trap(number: number, cluster: cluster, build: build, subject: subject, state: state(ofHold: subject)))
         }
@@ -265,8 +285,10 @@ package final class ReplicaTraps: @unchecked Sendable {
     func unlearn(_ number: UInt64) {
         ledger.change { traps in
             guard let at = traps.firstIndex(where: { $0.number == number && $0.subject.isHang }) else { return }
-            // A shared hold that is only forgotten would come back from another member.
+            let subject = traps[at].subject
+            // 0.6.0 shares such holds, so one that is only forgotten would come back.
             if traps[at].state == .local { traps.remove(at: at) } else { traps[at].state = .released }
+            traps.removeAll { $0.state == .suspected && $0.subject.isHang && $0.subject.isSame(subject) }
         }
     }
 

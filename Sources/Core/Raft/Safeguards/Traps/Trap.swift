@@ -10,18 +10,18 @@ package struct Trap: Hashable, Sendable {
         case passed
         /// The members have passed over it, but this replica has applied it.
         case wronglyApplied
-        /// Two processes have ended in it without a trap. That is no evidence against it, so it is not passed over.
+        /// Processes have ended in it without a trap. That is no evidence against it, so it is only delayed.
         case unfinished
     }
 
     /// Where it is held. 0.5.0 takes everything above 0 for `released`.
     package enum State: UInt8, Sendable {
         /// Only by this process, and only with the build that has trapped, so that another build tries it at once. That is for
-        /// what keeps a replica from working, for hangs that may still end, and for the records of 0.5.0.
+        /// what keeps a replica from working, for hangs, and for the records of 0.5.0.
         case local
         /// The hold has ended for good.
         case released
-        /// Not held yet: the code was merely running when a process ended.
+        /// Not held: the code was merely slow, or running when a process ended. Each such record lengthens its next pause.
         case suspected
         /// Held by all processes, until another release runs everywhere.
         case shared
@@ -75,7 +75,7 @@ package struct Trap: Hashable, Sendable {
             case (.perhapsApplied?, _):
                 "this member may have applied it before, so it cannot be passed over; run a program that applies it"
             case (.unfinished?, _):
-                "that has happened twice, so this member waits before the entry; correct the program, skip the entry (`raft log skip`), or add memory and run `raft held retry \(id)`"
+                "this member tries the entry again after a pause; if that keeps happening, add memory or correct the program"
             case (.wronglyApplied?, _): "the others have passed over it, and this member has applied it"
             case (.passed?, .command): "it has no effect, and calls like it are refused"
             case (nil, .command): "calls like it are refused"

@@ -17,6 +17,12 @@ package final class TrapLedger: Sendable {
     package let hangs = HangWatch()
     /// The work that has ended the last process, by cluster. Each replica records its own when it opens.
     let unrecorded = Locked<[String: [ProcessEnd.Work]]>([:])
+    /// The entries during which the last process has ended for no known reason.
+    let suspectedEntries: [ProcessEnd.Work]
+    /// The time since the start, as ``tick()`` counts it.
+    let uptime = Locked(Duration.zero)
+    /// When the first effect that is delayed may run.
+    let nextRetry = Locked<Duration?>(nil)
     /// Whether an effect is running that was also running during two crashes.
     let isTryingSuspect = Atomic(false)
     /// Grows whenever a hold begins or ends.
@@ -44,6 +50,7 @@ package final class TrapLedger: Sendable {
         self.prepareThread = prepareThread
         self.save = Locked(Saver(write: save))
         self.traps = Locked(traps)
+        suspectedEntries = lastEnd.suspects.filter { $0.entry != nil }
         writesNames = lastEnd.hasUnnamedTrap
         random = Locked(RandomSource(seed: seed))
         holdsAny.store(traps.contains(where: isHeld), ordering: .releasing)
@@ -52,9 +59,7 @@ package final class TrapLedger: Sendable {
     }
 
     private func note(_ end: ProcessEnd) {
-        var blamed = end.blamed(after: all, of: build)
-        for at in blamed.indices { blamed[at].subject.failure = .ending }
-        unrecorded.withLock { $0 = Dictionary(grouping: end.culprits + blamed, by: \.cluster) }
+        unrecorded.withLock { $0 = Dictionary(grouping: end.culprits, by: \.cluster) }
         change { traps in
             for work in end.suspects {
                 traps.append(

@@ -108,7 +108,10 @@ struct TrappedEntries {
         for batch in entries {
             for position in 0..<batch.count where batch.kind(at: position) == .blank {
                 switch TrapNote(batch[position].payload) {
-                case .hold(let number, let build, let subject)?: traps.learn(subject, number: number, build: build)
+                case .hold(let number, let build, let subject)?:
+                    // A hang that is met again in a replay is long over.
+                    guard !subject.isHang || traps.isNew(batch.id(at: position).index) else { break }
+                    traps.learn(subject, number: number, build: build)
                 case .withdrawal(let number)?: traps.unlearn(number)
                 case .passed(let entry)? where entry.index > base && !isLeftOut(entry):
                     let subject = TrapSubject(unread: entry)
@@ -164,9 +167,9 @@ struct TrappedEntries {
     @discardableResult
     private func publishReason(for wait: Wait, in applier: isolated some ApplierContext) -> String {
         let ownID = applier.settings.id
-        let missing = wait.place.standing == .unfinished ? [] : wait.rules.missing.filter { $0 != ownID }
+        let missing = wait.rules.missing.filter { $0 != ownID }
         let others = missing.isEmpty ? "" : ". Members that have not reported this trap: \(missing)"
-        let text = "\(wait.trap.summary)\(others); see `raft held list`"
+        let text = wait.trap.summary + (wait.place.standing == .unfinished ? "" : "\(others); see `raft held list`")
         applier.traps?.wait.withLock { $0 = text }
         applier.gate.explain(text)
         return text
@@ -186,7 +189,9 @@ struct TrappedEntries {
         // Until the entry is read, it is not known to be the one that has trapped.
         guard wait.readThrough >= wait.place.entry.index else { return }
 
-        if traps.ledger.held.contains(where: { $0.number == number && $0.build == traps.ledger.build }) {
+        if wait.place.standing == .unfinished {
+            if !traps.delays(wait.place.entry) { resume(forgetting: wait.trap, in: applier) }
+        } else if traps.ledger.held.contains(where: { $0.number == number && $0.build == traps.ledger.build }) {
             let isReported = wait.rules.standing[number] != nil
             guard wait.place.standing == .neverApplied, !isReported else { return }
             // Without snapshots the entry stays in the log, and each new member would have to trap at it.
@@ -196,7 +201,7 @@ struct TrappedEntries {
                 number: number, entry: wait.place.entry, member: applier.settings.id, incarnation: traps.own,
                 timer: subject.activity.hasItems ? subject.item : "", heldEntries: wait.heldEntries)
             sendIfDue(.testimony(report), in: applier)
-        } else if wait.place.standing == .perhapsApplied || wait.place.standing == .unfinished {
+        } else if wait.place.standing == .perhapsApplied {
             // Such a trap is never reported, so there is nothing to withdraw.
             resume(forgetting: wait.trap, in: applier)
         } else {

@@ -41,14 +41,34 @@ struct ProcessEndTests {
         #expect(!machine.traps.ledger.writesNames)
     }
 
-    @Test("A member waits before an entry in which two of its processes have ended, and promises nothing")
+    @Test("A member pauses before an entry in which two of its processes have ended, and promises nothing")
     func killedInEntry() throws {
         for index: LogIndex in [4, 5, 5] {
             #expect(standings == [])
             beginEntry(index)
             try machine.restart()
         }
-        #expect(standings == [.unfinished])
+        #expect(standings == [.unfinished] && !machine.traps.isHolding)
+        #expect(pause { machine.traps.delays(LogID(term: 1, index: 5)) } == .seconds(2))
+    }
+
+    @Test("An entry that the member has applied before is no suspect")
+    func killedInReplay() throws {
+        machine.traps.noteApplied(through: 5)
+        for _ in 1...3 {
+            beginEntry(5)
+            try machine.restart()
+        }
+        #expect(standings == [])
+    }
+
+    @discardableResult
+    private func pause(while waits: () -> Bool) -> Duration {
+        for _ in 0..<1000 {
+            guard waits() else { break }
+            machine.traps.ledger.tick()
+        }
+        return machine.traps.ledger.uptime.withLock { $0 }
     }
 
     @Test("A recorded trap clears all other suspects")
@@ -62,22 +82,29 @@ struct ProcessEndTests {
         #expect(standings == [] && !machine.holds(small))
     }
 
-    @Test("An effect is held after two kills, unless it has returned between them", arguments: [false, true])
-    func killedInEffect(returns: Bool) throws {
-        for _ in 1...2 {
-            if returns { machine.traps.end(try machine.traps.begin(effect: large)) }
-            _ = try machine.traps.begin(effect: large)
+    @Test("Kills during an effect delay it ever longer, until it returns")
+    func killedInEffect() throws {
+        for (seconds, returns) in [(0, false), (0, false), (2, false), (4, false), (8, true), (0, false)] {
+            var mark: ReplicaTraps.EffectMark?
+            let revision = machine.traps.holdsRevision
+            let waited = pause {
+                mark = try? machine.traps.begin(effect: large)
+                return mark == nil
+            }
+            #expect(waited == .seconds(seconds) && !machine.traps.isHolding)
+            #expect((machine.traps.holdsRevision > revision) == (seconds > 0))
+            if returns { machine.traps.end(try #require(mark)) }
             try machine.restart()
         }
-        #expect(machine.holds(large) == !returns)
     }
 
-    @Test("Several suspects run one at a time, so that only the culprit is held")
+    @Test("Several suspects run one at a time, so that only the culprit waits longer")
     func severalSuspects() throws {
         for _ in 1...2 {
             for effect in [small, large] { _ = try machine.traps.begin(effect: effect) }
             try machine.restart()
         }
+        for _ in 1...4 { machine.traps.ledger.tick() }
         let revision = machine.traps.holdsRevision
         let first = try machine.traps.begin(effect: small)
         #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
@@ -85,6 +112,7 @@ struct ProcessEndTests {
         #expect(machine.traps.holdsRevision > revision)
         _ = try machine.traps.begin(effect: large)
         try machine.restart()
-        #expect(machine.holds(large) && !machine.holds(small))
+        #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
+        _ = try machine.traps.begin(effect: small)
     }
 }

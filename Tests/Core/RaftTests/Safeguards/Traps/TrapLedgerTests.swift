@@ -153,7 +153,11 @@ struct TrapLedgerTests {
             #expect(traps.ledger.hangs.endless != nil)
         }
         var numbers: [UInt64] = []
-        for (note, code) in zip(takeNotes(), [RaftError.Code.unavailable, .invalidConfiguration]) {
+        let notes = takeNotes()
+        #expect(notes.count > 10 && Set(notes).count == 2)
+        for (note, code) in zip(
+            [notes[0], notes[notes.count - 1]], [RaftError.Code.unavailable, .invalidConfiguration])
+        {
             guard case .hold(let number, let build, let subject) = note else { continue }
             numbers.append(number)
             other.learn(subject, number: number, build: build)
@@ -165,13 +169,21 @@ struct TrapLedgerTests {
         #expect(other.refusal(of: Self.query("ann")) == nil)
     }
 
-    @Test("A member that misses the end of a hang forgets its hold, unless it was endless")
+    @Test("The delay of a hang ends without notes, and grows each time that the code has not returned")
     func missedEnd() throws {
         let traps = try start()
-        traps.learn(Self.query("ann").after(.hang), number: 1, build: "a")
-        traps.learn(Self.query("bob").after(.endlessHang), number: 2, build: "a")
-        for _ in 0...2 * HangWatch.endlessCount { traps.ledger.forgetOldHangs() }
-        #expect(traps.ledger.held.map(\.number) == [2])
+        let hangs: [(number: UInt64, TrapSubject.Failure, seconds: Int)] = [
+            (1, .hang, 10), (1, .hang, 10), (2, .endlessHang, 120), (3, .endlessHang, 240),
+        ]
+        for (number, failure, seconds) in hangs {
+            for _ in 1...2 {
+                traps.learn(Self.query("ann").after(failure), number: number, build: "a")
+                for _ in 0..<2 * seconds { traps.ledger.tick() }
+                #expect(traps.isHolding)
+            }
+            traps.ledger.tick()
+            #expect(!traps.isHolding)
+        }
     }
 
     @Test("A long batch of short queries is no hang")
