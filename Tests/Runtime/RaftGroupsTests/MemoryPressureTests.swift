@@ -36,18 +36,20 @@ struct MemoryPressureTests {
         let pressure = MemoryPressure()
         pressure.note(.exhausted, of: 3, now: .zero)
         #expect(pressure.shortage(among: [1, 2, 4]) == nil)
-        #expect(pressure.shortage(among: [1, 2, 3]) == .init(host: 3, isExhausted: false))
+        #expect(pressure.shortage(among: [1, 2, 3]) == nil)
+        pressure.note(.short, of: 2, now: .zero)
+        #expect(pressure.shortage(among: [1, 2, 3]) == .init(host: 2, isExhausted: false))
         pressure.note(.exhausted, of: 2, now: .zero)
         #expect(pressure.shortage(among: [1, 2, 3]) == .init(host: 2, isExhausted: true))
         for host: NodeID in [2, 3] { pressure.note(.enough, of: host, now: .zero) }
         #expect(!pressure.isAnyHostShort)
     }
 
-    @Test("A report outlasts the restart of its host, but not a long absence")
+    @Test("A report outlasts a quick restart of its host, but not a long absence")
     func absence() {
         let pressure = MemoryPressure()
         pressure.note(.short, of: 3, now: .zero)
-        pressure.note(nil, of: 3, now: Instant.zero + .seconds(60))
+        pressure.note(nil, of: 3, now: Instant.zero + .seconds(5))
         #expect(pressure.isAnyHostShort)
         pressure.note(.enough, of: 1, now: Instant.zero + MemoryPressure.reportLifetime)
         #expect(!pressure.isAnyHostShort)

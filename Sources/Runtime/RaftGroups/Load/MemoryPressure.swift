@@ -24,9 +24,8 @@ package final class MemoryPressure: Sendable {
         let time: Instant
     }
 
-    /// How long a silent host's last report stays in force. That host must be able to store on its return what was
-    /// accepted meanwhile, but one that is gone must not hold its groups back for ever.
-    static let reportLifetime = Duration.seconds(600)
+    /// How long a silent host's last report stays in force.
+    static let reportLifetime = Duration.seconds(10)
 
     /// What this host says in its beats; nil until it has started all replicas and measured.
     package let ownLevel = Locked<MemoryLevel?>(nil)
@@ -49,12 +48,13 @@ package final class MemoryPressure: Sendable {
     /// Nil if the group on these hosts accepts everything.
     package func shortage(among hosts: [NodeID]) -> Shortage? {
         reports.withLock { reports in
-            let exhausted = hosts.filter { reports[$0]?.level == .exhausted }
-            // A group outlives a minority, so one host with a leak must not stop all its messages.
-            if let host = exhausted.first, 2 * exhausted.count >= hosts.count {
-                return Shortage(host: host, isExhausted: true)
+            let short = hosts.filter { reports[$0] != nil }
+            let exhausted = short.filter { reports[$0]?.level == .exhausted }
+            // A group outlives a minority, so one host with a leak must stop none of its messages.
+            for (lacking, isExhausted) in [(exhausted, true), (short, false)] where 2 * lacking.count >= hosts.count {
+                return lacking.first.map { Shortage(host: $0, isExhausted: isExhausted) }
             }
-            return hosts.first { reports[$0] != nil }.map { Shortage(host: $0, isExhausted: false) }
+            return nil
         }
     }
 }

@@ -12,8 +12,7 @@ struct LackOfMemory: Episode {
         try world.pass(milliseconds: 5000)
         if hosts.count > 1 {
             try expectRefusal()
-        } else if world.provokesKnownFaults {
-            // Known fault: one host makes its groups refuse all keys.
+        } else {
             try FullService(world: world).check()
         }
         try world.pass(milliseconds: world.pick([0, 10_000, 80_000]))

@@ -56,7 +56,8 @@ extension GroupTable {
             let othersAreSound = members.allSatisfy {
                 trapped.contains($0.id) || $0.fault == nil || $0.answers && row.leader == nil
             }
-            if ids.count == 1, ids.isSubset(of: trapped), othersAreSound { return nil }
+            let servesNobody = members.allSatisfy { trapped.contains($0.id) || $0.fault != nil }
+            if ids.count == 1, ids.isSubset(of: trapped), othersAreSound || servesNobody { return nil }
             var group = StopRules.Group(leader: row.leader, members: members)
             group.durableZones = Int(clamping: best.durableZones)
             return StopRules.refusal(ofStopping: ids, in: group, noun: "host").map { (best.group, $0) }

@@ -60,8 +60,10 @@ struct GroupTable {
         let moves = all.map { host, replica in
             replica.movingFrom.map { "the move from host \($0) to \(host) is not complete" }
         }
+        let trapped = all.first(where: \.replica.isTrapped)?.replica.problem
         let problems: [String?] =
-            [namesake, stopped, lacking, stalled, best.problem] + all.map(\.replica.problem) + moves
+            [namesake, stopped, lacking.map { $0 + (trapped.map { "; \($0)" } ?? "") }, stalled, best.problem]
+            + all.map(\.replica.problem) + moves
         let problem = problems.compactMap { $0 }.first
         return Row(
             replica: best, leader: leader,
