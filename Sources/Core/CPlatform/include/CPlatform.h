@@ -188,6 +188,12 @@ void raft_trap_listen(void (*mark)(raft_trap *), void (*report)(const raft_trap 
 /// Gives this thread a stack for the handler, unless it has one. Call it after `raft_trap_listen`.
 void raft_trap_prepare_thread(void);
 
+/// Calls `body` in a copy of this process that has only the calling thread, and waits for it. Returns the number of bytes in
+/// `result`: 0 after a crash, and -1 if there is no copy or its time is up.
+long raft_copy_run(void *result, size_t capacity, unsigned seconds, void *argument, void (*body)(void *));
+/// Ends such a copy with a result.
+__attribute__((noreturn)) void raft_copy_finish(const void *bytes, size_t count);
+
 /// Runs a program as a child, passes SIGTERM, SIGINT, SIGHUP, SIGUSR1 and SIGUSR2 on, and starts it again a second after a
 /// signal has ended it. Exits when the child exits, with its code. Returns only if the child cannot be started at all.
 void raft_supervise(char *const *arguments);

@@ -1,45 +1,23 @@
 internal import Raft
 internal import RaftPlatform
 
-/// What a type's `init(from:)` first asks of its decoder.
-enum FirstRequest: Equatable {
-    /// It has returned without a request, as a type without properties does.
-    case nothing
-    case keys(any CodingKey.Type)
-    case list
-    case value(Any.Type)
-    case whetherNil
-    case unknown
-
-    static func == (a: Self, b: Self) -> Bool {
-        switch (a, b) {
-        case (.keys(let a), .keys(let b)): a == b
-        case (.value(let a), .value(let b)): a == b
-        case (.nothing, .nothing), (.list, .list), (.whetherNil, .whetherNil), (.unknown, .unknown): true
-        default: false
-        }
-    }
-}
-
 /// A decoder that learns the ``FirstRequest`` of a type, and never answers it.
 ///
 /// A correct type may trap on a value that was made up, as in `URL(string: text)!`, and also on an error, as in `try!`. So
-/// each probe has a thread of its own, which ends within the request. What the initializer has allocated until then is
-/// leaked, once for each type.
-final class DecoderProbe: Decoder, @unchecked Sendable {
-    // @unchecked: only its thread changes it, and nothing reads it before that thread has ended.
-
+/// each probe runs in a copy of the process, which ends within the request. The locks that it holds then end with it.
+final class DecoderProbe: Decoder {
     private struct Question: Hashable {
         let type: ObjectIdentifier
         let caseKey: String?
     }
 
-    private static let finished = Locked<[Question: DecoderProbe]>([:])
-    private static let stackBytes = 1 << 20
+    private static let finished = Locked<[Question: FirstRequest]>([:])
+    private static let maximumAnswerBytes = 256 << 10
+    /// No text in UTF-8 has this byte.
+    private static let separator: UInt8 = 0xFF
 
     private let type: any Decodable.Type
     private let caseKey: String?
-    private var request = FirstRequest.unknown
 
     private init(_ type: any Decodable.Type, caseKey: String?) {
         self.type = type
@@ -50,26 +28,39 @@ final class DecoderProbe: Decoder, @unchecked Sendable {
     static func firstRequest(of type: Any.Type, inCase caseKey: String? = nil) -> FirstRequest {
         guard let type = type as? any Decodable.Type else { return .unknown }
         let question = Question(type: ObjectIdentifier(type), caseKey: caseKey)
-        if let probe = finished.withLock({ $0[question] }) { return probe.request }
+        if let request = finished.withLock({ $0[question] }) { return request }
         let probe = DecoderProbe(type, caseKey: caseKey)
-        var thread: UInt = 0
-        // Unsafe: the pointer is valid because the probe is used again after its thread has ended.
-        let code = raft_thread_start(stackBytes, &thread, Unmanaged.passUnretained(probe).toOpaque()) { pointer in
-            if let pointer { Unmanaged<DecoderProbe>.fromOpaque(pointer).takeUnretainedValue().run() }
-            return nil
+        let request = FirstRequest(words: probe.runInCopy(), likelyTypes: TypeField.all(of: type).map(\.type))
+        finished.withLock { $0[question] = request }
+        return request
+    }
+
+    private func runInCopy() -> [String] {
+        var bytes = [UInt8](repeating: 0, count: Self.maximumAnswerBytes)
+        // A copy hangs if it needs a lock that another thread has held at its birth. The next one is likely to be luckier.
+        for seconds: UInt32 in [1, 1, 2, 4] {
+            // Unsafe: the copy has this object at the same address.
+            let count = raft_copy_run(
+                &bytes, Self.maximumAnswerBytes, seconds, Unmanaged.passUnretained(self).toOpaque()
+            ) {
+                if let pointer = $0 { Unmanaged<DecoderProbe>.fromOpaque(pointer).takeUnretainedValue().run() }
+            }
+            withExtendedLifetime(self) {}
+            guard count >= 0 else { continue }
+            return bytes[..<count].split(separator: Self.separator, omittingEmptySubsequences: false).map {
+                String(decoding: $0, as: UTF8.self)
+            }
         }
-        guard code == 0, raft_thread_join(thread) == 0 else { return .unknown }
-        finished.withLock { $0[question] = probe }
-        return probe.request
+        return []
     }
 
     private func run() {
-        if (try? type.init(from: self)) != nil { request = .nothing }
+        if (try? type.init(from: self)) != nil { end(with: .nothing) }
     }
 
     private func end(with request: FirstRequest = .unknown) -> Never {
-        self.request = request
-        pthread_exit(nil)
+        let bytes = Array(request.words.map(\.utf8).joined(separator: [Self.separator]))
+        raft_copy_finish(bytes, bytes.count)
     }
 
     // MARK: Containers
@@ -78,7 +69,7 @@ final class DecoderProbe: Decoder, @unchecked Sendable {
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedDecodingContainer<Key> {
-        guard let caseKey else { end(with: .keys(type)) }
+        guard let caseKey else { end(with: FirstRequest(keyedBy: type)) }
         guard let key = Key(stringValue: caseKey) else { end() }
         return KeyedDecodingContainer(OneCase(probe: self, allKeys: [key]))
     }
@@ -104,7 +95,7 @@ final class DecoderProbe: Decoder, @unchecked Sendable {
         func nestedContainer<Nested: CodingKey>(keyedBy type: Nested.Type, forKey key: Key) -> KeyedDecodingContainer<
             Nested
         > {
-            probe.end(with: key.stringValue == probe.caseKey ? .keys(type) : .unknown)
+            probe.end(with: key.stringValue == probe.caseKey ? FirstRequest(keyedBy: type) : .unknown)
         }
         func contains(_ key: Key) -> Bool { probe.end() }
         func decodeNil(forKey key: Key) -> Bool { probe.end() }

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// A case of an enum without associated values, such as `CodingKeys`.
-struct EnumCase {
+struct EnumCase: Equatable {
     /// Its name in Swift.
     let name: String
     /// Its key or raw value.

@@ -117,6 +117,6 @@ private struct Subject: Hashable {
     var keys: [EnumCase]? {
         if isPayload { return parts.keys.sorted().map { EnumCase(name: $0, stored: $0) } }
         guard case .keys(let keys) = DecoderProbe.firstRequest(of: type) else { return nil }
-        return EnumCase.all(ofKeys: keys)
+        return keys.cases
     }
 }

@@ -50,7 +50,7 @@ struct ShapeBuilder {
             return node
         }
         let request = DecoderProbe.firstRequest(of: type)
-        if Self.isOfLibrary(type) { return node(forLibraryType: type, request) }
+        if Self.isOfLibrary(type), request != .unknown { return node(forLibraryType: type, request) }
         if TypeField.Kind(of: type) == .enumeration { return node(forEnum: type, request) }
         if let wrapped = Self.wrappedType(of: type, request) { return node(for: wrapped) }
         switch request {
@@ -102,16 +102,18 @@ struct ShapeBuilder {
     private static func wrappedType(of type: Any.Type, _ request: FirstRequest) -> Any.Type? {
         let properties = TypeField.all(of: type)
         let wrapped = properties.count == 1 ? properties.first : properties.first { $0.name == "wrappedValue" }
-        guard let wrapped, request != .nothing, DecoderProbe.firstRequest(of: wrapped.type) == request else {
+        guard let wrapped, request != .nothing, request != .unknown,
+            DecoderProbe.firstRequest(of: wrapped.type) == request
+        else {
             return nil
         }
         return wrapped.type
     }
 
-    private mutating func node(forProperties properties: [(name: String, type: Any.Type)], _ keys: any CodingKey.Type)
+    private mutating func node(forProperties properties: [(name: String, type: Any.Type)], _ keys: FirstRequest.Keys)
         -> Node
     {
-        guard let keys = EnumCase.all(ofKeys: keys) else { return Node(form: .unknown) }
+        guard let keys = keys.cases else { return Node(form: .unknown) }
         var node = Node(form: .properties)
         for key in keys {
             // A property wrapper has the name of its property with an underscore.
@@ -145,8 +147,8 @@ struct ShapeBuilder {
     }
 
     /// Nil unless the enum is decoded as a synthesized conformance does it.
-    private mutating func node(forCasesOf type: Any.Type, _ keys: any CodingKey.Type) -> Node? {
-        guard let keys = EnumCase.all(ofKeys: keys) else { return nil }
+    private mutating func node(forCasesOf type: Any.Type, _ keys: FirstRequest.Keys) -> Node? {
+        guard let keys = keys.cases else { return nil }
         let payloads = Dictionary(TypeField.all(of: type).map { ($0.name, $0.type) }) { first, _ in first }
         guard keys.allSatisfy({ payloads[$0.name] != nil }) else { return nil }
         var cases = Node(form: .cases)
