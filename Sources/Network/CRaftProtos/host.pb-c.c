@@ -784,7 +784,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[22] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[24] =
 {
   {
     "address",
@@ -1027,6 +1027,30 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[22
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "has_service_version",
+    33,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, has_service_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service_version",
+    34,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, service_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -1057,8 +1081,9 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   16,   /* field[16] = cluster_version */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  20,   /* field[20] = generation */
+  22,   /* field[22] = generation */
   12,   /* field[12] = group_count */
+  20,   /* field[20] = has_service_version */
   11,   /* field[11] = has_stalled_group */
   3,   /* field[3] = is_draining */
   13,   /* field[13] = is_retired */
@@ -1071,7 +1096,8 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   17,   /* field[17] = reached */
   18,   /* field[18] = round_trip_microseconds */
   7,   /* field[7] = run */
-  21,   /* field[21] = superseded */
+  21,   /* field[21] = service_version */
+  23,   /* field[23] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -1080,8 +1106,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[4 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 17 },
-  { 155, 20 },
-  { 0, 22 }
+  { 155, 22 },
+  { 0, 24 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1091,7 +1117,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  22,
+  24,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   4,  raft__host__v1__beat__number_ranges,

@@ -36,6 +36,8 @@ package final class HostConditions: @unchecked Sendable {
     package var timeoutPercentage = 100
     /// The newest cluster version that each other host is known to read.
     package var versions: [NodeID: ClusterVersion] = [:]
+    /// The lowest version of a service of actors on the other hosts.
+    package var serviceVersion = UInt32.max
     /// The shortest round trip of the last minutes to each host that can be reached; zero while too few are measured.
     package var roundTrips: [NodeID: Duration] = [:]
 
@@ -107,6 +109,9 @@ package final class HostShare: @unchecked Sendable {
     /// A host that may be unable to read this version. Hosts outside a group read its configuration too: in answers, in backups
     /// and after a move.
     func host(below version: ClusterVersion) -> NodeID? { conditions.versions.filter { $0.value < version }.keys.min() }
+
+    /// A group of actors must not rise above this version, because its messages and replies reach all hosts.
+    var serviceVersion: UInt32 { conditions.serviceVersion }
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 

@@ -208,10 +208,15 @@ struct  Raft__Host__V1__Beat
    * version 1.
    */
   uint32_t memory_level;
+  /*
+   * Since 0.7.0, and only from a host of actors: the version of its service.
+   */
+  protobuf_c_boolean has_service_version;
+  uint32_t service_version;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close

@@ -47,6 +47,8 @@ extension ReleasedWire {
                 beat.attempt = 0
                 beat.cluster_version = 0
                 beat.memory_level = 0
+                beat.has_service_version = 0
+                beat.service_version = 0
                 beat.n_reached = 0
                 beat.n_round_trip_microseconds = 0
                 return ProtobufCodec.encode(beat)

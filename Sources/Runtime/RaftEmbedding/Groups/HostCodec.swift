@@ -95,6 +95,8 @@ enum HostCodec {
         (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
         body.cluster_version = UInt32(beat.version.rawValue)
+        body.has_service_version = beat.serviceVersion == nil ? 0 : 1
+        body.service_version = beat.serviceVersion ?? 0
         body.memory_level = beat.memoryLevel?.rawValue ?? 0
         body.attempt = beat.generation.attempt
         (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
@@ -244,6 +246,7 @@ enum HostCodec {
                 beat.hasStalledGroup = field.has_stalled_group != 0
                 let version = ClusterVersion(rawValue: UInt16(clamping: field.cluster_version))
                 beat.version = max(version, HostBeat.assumedVersion)
+                beat.serviceVersion = field.has_service_version == 0 ? nil : field.service_version
                 beat.memoryLevel = MemoryLevel(rawValue: field.memory_level)
                 beat.groupCount = Int(field.group_count)
                 (beat.isRetired, beat.deletedCount) = (field.is_retired != 0, Int(clamping: field.deleted_count))

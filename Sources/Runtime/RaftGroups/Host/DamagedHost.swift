@@ -23,6 +23,7 @@ package final class DamagedHost: HostConnectionsOwner, @unchecked Sendable {
         (connections.beat.isStalled, connections.beat.isDraining) = (true, true)
         connections.joinsDrill = template.joinsDrill
         if template.joinsDrill { connections.beat.generation = .awaitingDrill }
+        connections.beat.serviceVersion = template.applicationVersion
         connections.beat.groupCount = layout.names.count
         (open, self.reason, self.agreed) = (Set(layout.names), reason, agreed)
     }

@@ -58,6 +58,8 @@ package struct HostBeat: Hashable, Sendable {
     package var version = ClusterVersion.newest
     /// Nil while it starts, without actors, and before 0.6.0.
     package var memoryLevel: MemoryLevel?
+    /// Nil without actors, and before 0.7.0.
+    package var serviceVersion: UInt32?
 
     /// The version assumed for a host that has named none. Up to this version, only the members of a group must be able to read
     /// it.

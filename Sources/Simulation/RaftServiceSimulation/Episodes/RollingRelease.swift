@@ -10,9 +10,7 @@ struct RollingRelease: Episode {
         // Kubernetes and machine pools wait only for readiness.
         let asksBeforeStopping = world.chance(70)
         let replacesMachines = world.chance(30)
-        // Known fault: a group raises its version although hosts outside it still run the earlier release.
-        let isSafe = holdsVersion || world.hosts.count == SimulatedBank.replicaCount
-        if version > world.hosts[0].version, isSafe || world.provokesKnownFaults, world.chance(50) {
+        if version > world.hosts[0].version, world.chance(50) {
             world.program.versionsWithNewReply.insert(version)
         }
         for host in world.hosts.shuffled(using: &world.random) {
@@ -32,7 +30,7 @@ struct RollingRelease: Episode {
             try world.pass(milliseconds: world.pick([0, 8000]))
             try world.wait("O2") { try person.raiseProgram(to: version) ? nil : "version \(version) cannot be raised" }
         }
-        // Otherwise each group raises its version by itself, once all its members have the new one.
+        // Otherwise each group raises its version by itself, once all hosts have the new one.
         try world.wait("O2") {
             let behind = world.groups.first { world.leader(of: $0)?.raft.withStatus(\.applicationVersion) != version }
             return behind.map { "group \($0) does not reach version \(version)" }

@@ -93,7 +93,7 @@ extension LeaderRules {
             !configuration.isJoint, state.membership.leaseWindow == nil, state.logShortage == nil, !state.isStopping,
             transfer == nil, reads.isEmpty, copies.isEmpty, pushes.isEmpty, state.preference != .never,
             membershipWork.isIdle, membershipWork.confirmations.isEmpty, membershipWork.catchUps.isEmpty,
-            membershipWork.departures.isEmpty
+            membershipWork.departures.isEmpty, !awaitsOtherHosts(configuration, state)
         else { return false }
         return progress.allSatisfy { peer in
             if isAway(peer, state) { return true }

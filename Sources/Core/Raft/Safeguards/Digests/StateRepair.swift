@@ -80,10 +80,12 @@ extension LeaderRules {
         return comparison.losingDigest(of: member, voters: configuration.votersWithState)
     }
 
-    /// The comparison that may outvote a member; nil if none has found a difference.
+    /// The comparison that may outvote a member; nil if none has found a difference, and during a rollout.
     func verdicts(about member: NodeID, _ state: borrowing NodeState) -> StateComparison? {
-        if !states.differing.isEmpty { return states }
-        guard !codedStates.differing.isEmpty, state.settings.replacesOutvotedState else { return nil }
+        if !states.differing.isEmpty { return isInRollout(state) ? nil : states }
+        guard !codedStates.differing.isEmpty, state.settings.replacesOutvotedState, !isInRollout(state) else {
+            return nil
+        }
         return codedStates.comparison(of: member)
     }
 

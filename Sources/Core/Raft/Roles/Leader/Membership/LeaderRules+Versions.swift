@@ -35,7 +35,22 @@ extension LeaderRules {
         }
         // The first version has no place for it.
         guard policy.version >= .places else { return }
-        policy.applicationVersion = max(policy.applicationVersion, common.application)
+        policy.applicationVersion = max(policy.applicationVersion, min(common.application, state.serviceVersion))
+    }
+
+    /// Whether only hosts outside the group keep its version from rising. Their update would not wake a resting leader.
+    func awaitsOtherHosts(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Bool {
+        guard state.settings.raisesClusterVersion, let common = commonVersions(configuration, state) else {
+            return false
+        }
+        return common.application > max(configuration.policy.applicationVersion, state.serviceVersion)
+    }
+
+    /// Whether members run different versions of an application. One might then be unable to read another's state.
+    func isInRollout(_ state: borrowing NodeState) -> Bool {
+        let own = state.settings.applicationVersion
+        return state.settings.environment.isApplication
+            && progress.contains { !$0.isWitness && $0.facts.versions?.application ?? own != own }
     }
 
     /// The request to raise the version of the cluster, with the version of the program's commands that goes with it.
@@ -46,7 +61,8 @@ extension LeaderRules {
         // Scripts ask for a lower version to raise that of their program, and the leader may have raised the cluster's meanwhile.
         let current = configuration.policy.version
         let version = current >= .idempotencyKeys && asked >= .places ? max(asked, current) : asked
-        return .version(version, application: commonVersions(configuration, state)?.application)
+        let limit = max(state.serviceVersion, configuration.policy.applicationVersion)
+        return .version(version, application: commonVersions(configuration, state).map { min($0.application, limit) })
     }
 
     /// The reason why a request must not lead to this configuration, which has a higher version than the current one. Nil
@@ -104,4 +120,8 @@ extension LeaderRules {
         effects.warn("term \(state.currentTerm): node \(peer) gets no entries: it \(reason)")
         if progress[at].abandonSnapshot() { effects.add(.endSnapshot(peer)) }
     }
+}
+
+extension NodeState {
+    fileprivate var serviceVersion: UInt32 { settings.environment.share?.serviceVersion ?? .max }
 }
