@@ -85,7 +85,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     public func propose(
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
     ) async throws(RaftError) -> Machine.Output {
-        if let refusal = backlogRefusal(of: command) { throw refusal }
+        if let refusal = admissionRefusal(of: command) { throw refusal }
         var options = options
         if !options.isForwardingChosen, options.term == nil { options.forwarding = .toLeader() }
         return try await raft.propose(entry(command, for: nil), options: options).output(for: nil)
@@ -95,15 +95,22 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         _ command: Machine.Command, for caller: String?, options: ProposalOptions,
         completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
-        if let refusal = backlogRefusal(of: command) { return completion(.failure(refusal)) }
+        if let refusal = admissionRefusal(of: command) { return completion(.failure(refusal)) }
         raft.propose(entry(command, for: caller), options: options) { result in
             completion(Result { () throws(RaftError) in try result.get().output(for: caller) })
         }
     }
 
-    /// Why the messages that are parked in this leader's group leave no room for a command; nil if they do.
-    package func backlogRefusal(of command: Machine.Command) -> RaftError? {
-        duties.receiver?.pressure.refusal(of: command, for: Machine.self)
+    /// Why a message must not enter the log: it is too new, or the parked ones leave no room. Nil if it may.
+    package func admissionRefusal(of command: Machine.Command) -> RaftError? {
+        if raft.traps?.isVersionInForce == false, let actors = Machine.actorHooks {
+            let subject = ReleaseOutline.subject(
+                ofMessage: actors.messageName(command), to: actors.receiver(command).kind)
+            if let refusal = raft.settings.environment.firstVersions[subject].flatMap(raft.refusal(ofVersion:)) {
+                return refusal
+            }
+        }
+        return duties.receiver?.pressure.refusal(of: command, for: Machine.self)
     }
 
     /// Proposes a client's commands. The replies are the program's own outputs.

@@ -3,8 +3,8 @@ internal import RaftStorage
 /// Decides whether a program may start on the data of another one. Nodes, hosts and `replayRaftDirectory` all ask it.
 struct ReleaseCheck: Sendable {
     /// The outline of this program, as it is stored and sent to other hosts.
-    let encoded: [UInt8]
-    private let outline: ReleaseOutline
+    var encoded: [UInt8] { outline.encoded }
+    private(set) var outline: ReleaseOutline
     private let earlier: [UInt8]?
     private let settings: ProcessSettings
     private let warn: @Sendable (String) -> Void
@@ -18,13 +18,18 @@ struct ReleaseCheck: Sendable {
     ) {
         outline = Node.outline(
             initial: initial, version: settings.node.applicationVersion, build: settings.system.build)
-        encoded = outline.encoded
         self.settings = settings
         self.warn = warn
         do { earlier = try settings.releaseFile.read() } catch {
             earlier = nil
             warn("this start does not compare the program with the last one: \(error.message)")
         }
+        if let earlier { outline.noteNewMessages(since: earlier) }
+    }
+
+    /// A host on a new machine knows the earlier release only from the others.
+    mutating func noteNewMessages(beside hosts: [NodeID: [UInt8]]) {
+        for other in hosts.values { outline.noteNewMessages(since: other) }
     }
 
     /// False if this program was the last to run on the data.

@@ -237,14 +237,14 @@ struct MessageBatchTests {
             let large = message(.returned, Array(repeating: 0, count: 1 << 20))
             for count: UInt64 in 0..<16 { _ = try await deliver([large], after: count, to: node) }
             let command = try ActorGroup<Inboxes>.Command(Note(isSlow: false), to: "a")
-            try await eventually("the limit", limit: Self.patience) { node.backlogRefusal(of: command) != nil }
+            try await eventually("the limit", limit: Self.patience) { node.admissionRefusal(of: command) != nil }
             let refusal = await #expect(throws: RaftClientError.self) { try await inbox.send(Note(isSlow: false)) }
             #expect(refusal?.reason == .held)
             #expect(error(ofForwarding: command, to: node)?.isHeld == true)
             try await node.send(Note(isSlow: false), to: "b")
 
             try await drop("undelivered", at: node)
-            try await eventually("room", limit: Self.patience) { node.backlogRefusal(of: command) == nil }
+            try await eventually("room", limit: Self.patience) { node.admissionRefusal(of: command) == nil }
             try await inbox.send(Note(isSlow: false))
         }
     }

@@ -49,6 +49,8 @@ package struct NodeEnvironment: Sendable {
     var dataForm: DataForm?
     /// A leader raises the cluster to it as soon as all can read it, unless the version is held.
     package var wantedVersion: ClusterVersion?
+    /// The application version that each new message of actors needs. Members may differ in it, so no entry may depend on it.
+    package var firstVersions: [String: UInt32] = [:]
     /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
     package var codesValues = false
     /// Set for applications and witnesses.

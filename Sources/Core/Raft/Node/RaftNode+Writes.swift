@@ -72,7 +72,7 @@ extension RaftNode {
     /// The reason why a command of this version must not be proposed yet; nil if every member can apply it.
     ///
     /// Only a committed configuration proves that: it comes before every entry that any leader appends from now on.
-    func refusal(ofVersion version: UInt32) -> RaftError? {
+    package func refusal(ofVersion version: UInt32) -> RaftError? {
         handle.withStatus { status in
             guard status.applicationVersion < version else { return nil }
             guard (status.configuration?.policy.applicationVersion ?? 0) < version else {

@@ -19,6 +19,7 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let groupCount: Int
     /// The actor that a client's message is for.
     let receiver: @Sendable (Machine.Command) -> ActorAddress
+    let messageName: @Sendable (Machine.Command) -> String
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
@@ -76,6 +77,7 @@ extension ActorGroup {
             demand: { $0.demand(of: $1, caller: $2, in: $3) },
             groupCount: Service.groupCount,
             receiver: { ActorAddress(kind: $0.kind.name, id: $0.id) },
+            messageName: { $0.handler.name },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             apply: { try $0.apply(encoded: $1, at: &$2, in: &$3) },

@@ -29,6 +29,8 @@ struct BatchAdmission<Machine: Application>: Sendable {
     private struct Conditions {
         /// The group's version of the service.
         let version: UInt32
+        /// Those of new messages, as far as they are above `version`.
+        let firstVersions: [String: UInt32]
         let logsMessages: Bool
         let parking: ParkingUsage.Excess?
         let traps: ReplicaTraps?
@@ -60,9 +62,11 @@ struct BatchAdmission<Machine: Application>: Sendable {
             }
             return .success(status.applicationVersion)
         }
+        let inForce = try version.get()
         let level = pressure.level
         let conditions = Conditions(
-            version: try version.get(), logsMessages: node.withStatus { $0.clusterVersion >= .loggedMessages },
+            version: inForce, firstVersions: node.settings.environment.firstVersions.filter { $0.value > inForce },
+            logsMessages: node.withStatus { $0.clusterVersion >= .loggedMessages },
             parking: level?.parking, traps: node.traps, loop: node.loop,
             deadline: node.loop.now + HangWatch.interval,
             slowMessages: slowMessages.withLock { $0 })
@@ -123,6 +127,10 @@ struct BatchAdmission<Machine: Application>: Sendable {
         var check = Check(requiredVersion: message.requiredVersion, refusal: delivery.refusal)
         if check.requiredVersion <= conditions.version, check.refusal == nil {
             check = decode(message, of: delivery, conditions)
+        }
+        if !conditions.firstVersions.isEmpty, check.refusal == nil, message.purpose != .returned {
+            let subject = ReleaseOutline.subject(ofMessage: message.name, to: message.receiver.kind)
+            check.requiredVersion = max(check.requiredVersion, conditions.firstVersions[subject] ?? 0)
         }
         guard check.requiredVersion <= conditions.version else {
             let text =

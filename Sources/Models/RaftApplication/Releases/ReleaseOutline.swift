@@ -19,6 +19,8 @@ package struct ReleaseOutline: @unchecked Sendable {
         var initialStates: [String: [[UInt8]]] = [:]
         /// What is wrong whatever the earlier release was.
         var flaws: [String: String] = [:]
+        /// For each message that an earlier version has lacked, the version after that one. Nil if there is none.
+        var firstVersions: [String: UInt32]?
     }
 
     /// A reason against a start.
@@ -32,6 +34,7 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     private var record: Record
     private var types: [String: any Codable.Type] = [:]
+    private var messages: [String] = []
     /// Whether the library makes the initial states, and restores them from snapshots at any time.
     private var isOfActors = false
 
@@ -90,7 +93,8 @@ package struct ReleaseOutline: @unchecked Sendable {
     }
 
     private mutating func add<Message: ActorMessage>(message _: Message.Type) {
-        let subject = "message \(Message.name) of \(Message.Target.kind)"
+        let subject = Self.subject(ofMessage: Message.name, to: Message.Target.kind)
+        messages.append(subject)
         add(Message.self, as: subject)
         // Sessions, idempotency keys and messages between actors store replies.
         add(Message.Reply.self, as: "the reply to \(subject)")
@@ -122,6 +126,26 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
         if stages.allSatisfy({ $0.count <= Self.maximumStateBytes }) { record.initialStates[subject] = stages }
         return nil
+    }
+
+    // MARK: New messages
+
+    static func subject(ofMessage name: String, to kind: String) -> String { "message \(name) of \(kind)" }
+
+    /// The version that each new message needs, whatever its `requiredVersion` says.
+    package var firstVersions: [String: UInt32] { record.firstVersions ?? [:] }
+
+    /// Learns from another outline which messages are new.
+    package mutating func noteNewMessages(since other: [UInt8]) {
+        guard let other = Self.record(other), other.version <= record.version else { return }
+        var versions = firstVersions
+        for subject in messages {
+            let isNew =
+                other.version < record.version && other.storedShapes?[subject] == nil && other.shapes[subject] == nil
+            guard let first = isNew ? other.version + 1 : other.firstVersions?[subject] else { continue }
+            versions[subject] = max(versions[subject] ?? 0, first)
+        }
+        record.firstVersions = versions.isEmpty ? nil : versions
     }
 
     // MARK: Comparing

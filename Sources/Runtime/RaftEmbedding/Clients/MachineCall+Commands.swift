@@ -77,7 +77,7 @@ extension MachineCall {
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
             throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
-        if let refusal = node.backlogRefusal(of: command) { throw RPCStatus(refusal) }
+        if let refusal = node.admissionRefusal(of: command) { throw RPCStatus(refusal) }
         var encoded = EncodedCommand(
             slice: try encode(command, decodedFrom: request.command, in: &buffer),
             requiredVersion: command.requiredVersion,

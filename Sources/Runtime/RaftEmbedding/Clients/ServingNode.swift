@@ -43,7 +43,7 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
         completion: @escaping @Sendable ([EncodedReply]) -> Void)
 
     /// Why the work that waits leaves no room for a command; nil if it does.
-    func backlogRefusal(of command: Served.Command) -> RaftError?
+    func admissionRefusal(of command: Served.Command) -> RaftError?
 
     /// - Parameter scope: what the audit log says before an action.
     func adminServices(_ shared: SharedServices, scope: String) -> MachineServices
@@ -80,7 +80,7 @@ extension RaftNode: ServingNode {
     ) { propose(commands, options: options, encode: { .success(encode($0)) }, completion: completion) }
 
     package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
-    package func backlogRefusal(of command: Machine.Command) -> RaftError? { nil }
+    package func admissionRefusal(of command: Machine.Command) -> RaftError? { nil }
 }
 
 extension ApplicationNode: ServingNode {

@@ -18,6 +18,8 @@ package final class GroupServer<Node: ServingNode>: Sendable {
     private let memory: MemoryMonitor<Node>?
     private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
+    /// Known once the release is checked, before any replica starts.
+    private let firstVersions = Locked<[String: UInt32]>([:])
 
     private var services: any ProcessServices { resources.services }
 
@@ -92,9 +94,10 @@ package final class GroupServer<Node: ServingNode>: Sendable {
         }
         replays = HostReplayChecks(services)
         replicas = LocalReplicas(makeClientLoop: resources.makeClientLoop) {
-            [replays, weak host] plan throws(RaftError) in
+            [replays, firstVersions, weak host] plan throws(RaftError) in
             var configuration = plan.configuration
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
+            configuration.environment.firstVersions = firstVersions.withLock { $0 }
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             return try Node.make(
                 configuration, on: plan.loop, settings.system, logger: plan.logger, makeNode: plan.makeNode)
@@ -123,10 +126,12 @@ package final class GroupServer<Node: ServingNode>: Sendable {
     /// Closes the log if the program does not fit its data, or the programs of the other hosts.
     private func checkRelease() async throws(RaftError) {
         let logger = services.logger
-        let check = ReleaseCheck(of: Node.self, initial: nil, services.settings) { logger.warning("\($0)") }
+        var check = ReleaseCheck(of: Node.self, initial: nil, services.settings) { logger.warning("\($0)") }
         // A host must be able to start again, whatever runs beside it. The settings of a drill may list the hosts of production.
         let others = check.isNewProgram && !host.generation.isDrill ? await outlinesOfOtherHosts() : [:]
-        let result: Result<Void, RaftError>? = await resources.wait { done in
+        check.noteNewMessages(beside: others)
+        firstVersions.withLock { $0 = check.outline.firstVersions }
+        let result: Result<Void, RaftError>? = await resources.wait { [check] done in
             resources.loops.disk.post(
                 Block { [host, replays] in
                     do throws(RaftError) {
@@ -144,7 +149,8 @@ package final class GroupServer<Node: ServingNode>: Sendable {
         guard let result else { throw RaftError(.stopped, "host \(host.id) has stopped") }
         try result.get()
         check.accept()
-        resources.serve(HostMethods.release) { $0.respond(ReleaseResponse(outline: check.encoded).encoded) }
+        let response = ReleaseResponse(outline: check.encoded).encoded
+        resources.serve(HostMethods.release) { $0.respond(response) }
     }
 
     /// Leaves out a host that does not answer, or is too old for the question.

@@ -28,13 +28,14 @@ package final class DurableNode<Node: ServingNode>: Sendable {
             return machine
         }
         do throws(RaftError) {
-            let checked = server.checkingReplay(StateFingerprint.of)
+            var checked = server.checkingReplay(StateFingerprint.of)
             if !(Machine.self is WitnessMachine.Type) {
                 let check = ReleaseCheck(of: Node.self, initial: machine, settings) { logger.warning("\($0)") }
                 try check.run(
                     on: server.storedReplicas(machine, checked), hasData: server.recovered.last != .zero, logger: logger
                 )
                 check.accept()
+                checked.environment.firstVersions = check.outline.firstVersions
             }
             var made: NodeServer.Member<Machine>?
             let node = try Node.make(checked, on: server.shared.loop, settings.system, logger: logger) {

@@ -42,6 +42,7 @@ package final class ReplicaTraps: @unchecked Sendable {
     }
 
     package var isHolding: Bool { ledger.isHolding }
+    package var isVersionInForce: Bool { versionInForce.load(ordering: .relaxed) >= programVersion }
     package var isWaiting: Bool { wait.withLock { $0 != nil } }
 
     /// Changes whenever a hold begins or ends.
@@ -263,7 +264,7 @@ package final class ReplicaTraps: @unchecked Sendable {
 
     private func state(ofHold subject: TrapSubject) -> Trap.State {
         if subject.activity == .state || subject.isHang { return .local }
-        return versionInForce.load(ordering: .relaxed) < programVersion ? .sharedBeforeVersion : .shared
+        return isVersionInForce ? .shared : .sharedBeforeVersion
     }
 
     /// Takes over the hold of another member. An operator's release outlasts a replay of the note.
