@@ -272,6 +272,20 @@ tests:
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="a",job="raft",kind="node",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftCertificateReloadFails",alertstate="firing",instance="a",job="raft",severity="warning"}', value: 1 }
 
+  - name: A divergence is reported, and one message fails while another works
+    interval: 1m
+    input_series:
+      - { series: 'raft_divergence_reports{job="raft",instance="a"}', values: "1x20" }
+      - { series: 'raft_actor_calls_total{job="raft",kind="account",name="redeem",status="invalidArgument"}', values: "0+5x20" }
+      - { series: 'raft_actor_calls_total{job="raft",kind="account",name="pay",status="invalidArgument"}', values: "0+5x20" }
+      - { series: 'raft_actor_calls_total{job="raft",kind="account",name="pay",status="ok"}', values: "0+500x20" }
+    promql_expr_test:
+      - expr: ALERTS{alertname=~"RaftDivergence|RaftActorCallsFail"}
+        eval_time: 20m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftDivergence",alertstate="firing",job="raft",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="RaftActorCallsFail",alertstate="firing",job="raft",kind="account",name="redeem",severity="warning"}', value: 1 }
+
   - name: One member cannot use a revocation list
     interval: 1m
     input_series:

@@ -241,6 +241,23 @@ groups:
           summary: "A revocation list of {{ $labels.instance }} does not count"
           description: "The member may admit the certificates in that list. Its log and `raft status` name the file and the remedy."
 
+      - alert: RaftDivergence
+        expr: max by (job) (raft_divergence_reports) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The program of {{ $labels.job }} was not deterministic, and its data may be wrong"
+          description: "`raft held list` names the actors. See 'After a divergence' in docs/operations/repair.md."
+
+      - alert: RaftActorCallsFail
+        expr: |
+          sum by (job, kind, name) (rate(raft_actor_calls_total{status!="ok"}[5m]))
+            / sum by (job, kind, name) (rate(raft_actor_calls_total[5m])) > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} fails {{ $value | humanizePercentage }} of the calls of {{ $labels.kind }}/{{ $labels.name }}"
+          description: "The label `status` of raft_actor_calls_total says how. `raft held list` shows whether they are held."
+
       - alert: RaftWorkWaits
         expr: sum by (job) (raft_parked_messages + raft_held_timers + raft_held_effects) > 0
         for: 5m

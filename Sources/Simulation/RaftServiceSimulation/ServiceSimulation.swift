@@ -44,9 +44,9 @@ package struct ServiceSimulation {
                 try episode.init(world: world).run()
                 if isCorrect { try FullService(world: world).check() }
                 try Audit(world: world).run()
+                try FullService(world: world).checkReports()
             }
-            // Known fault: the repair of a divergence hides it.
-            if world.provokesKnownFaults, world.chance(30) { try DivergentAccounts(world: world).run() }
+            if focus == .operations, world.chance(30) { try DivergentAccounts(world: world).run() }
         }
         let count = world.ledger.transfers.count(where: \.isAcknowledged)
         return SimulationReport(

@@ -103,6 +103,7 @@ struct MessageRecordTests {
             #expect(try logged.map(\.encoded) == Self.logged(in: replicas[0].store).map(\.encoded))
             #expect(replicas[at].store.progress == replicas[0].store.progress)
         }
+        #expect(Set(replicas.flatMap(\.store.mismatches).map(\.sender.id)) == ["faulty"])
     }
 
     @Test("A full outbox returns the same messages in whichever order they were sent, and these delay no other actor")

@@ -4,6 +4,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func open(_ start: ApplierStart, _ done: @escaping @Sendable (Result<LogID?, RaftError>) -> Void)
     func apply(_ order: CommittedRun)
     var gate: ServingGate { get }
+    var traps: ReplicaTraps? { get }
     /// Nil if the state machine runs on the node's loop.
     var delay: ApplyDelay? { get }
     var commitWaiters: CommitWaiters { get }

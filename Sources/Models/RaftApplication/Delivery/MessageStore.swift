@@ -37,6 +37,8 @@ struct MessageStore: Sendable {
     private(set) var returnedCount = 0
     private(set) var lastReturn = ""
     private(set) var gapCount = 0
+    /// Whoever applies the entries takes and reports them.
+    var mismatches: [MessageRecord.Mismatch] = []
 
     var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty && hasReleasedForm }
     /// The messages that the group has sent, and that are not known to have arrived.
@@ -95,7 +97,8 @@ struct MessageStore: Sendable {
 
     /// Puts the leader's messages into the outboxes, in the place of those that this replica has computed.
     mutating func apply(_ record: MessageRecord, in entry: Stamp) throws(RaftError) {
-        guard unlogged.advance(over: record) else { return }
+        guard let computed = unlogged.advance(over: record) else { return }
+        mismatches += record.mismatches(with: computed)
         for (offset, logged) in record.messages.enumerated() {
             if let returned = try returnedByFullOutbox(logged) {
                 // The returned message is already in its sender's group. On a route, it would delay the messages of other

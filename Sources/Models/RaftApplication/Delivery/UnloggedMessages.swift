@@ -58,13 +58,14 @@ struct UnloggedMessages: Sendable {
         count(item)
     }
 
-    /// Forgets the messages that a record covers. Returns false if it does not follow the last one, and must be ignored.
-    mutating func advance(over record: MessageRecord) -> Bool {
-        guard record.after == loggedThrough, record.through > loggedThrough else { return false }
+    /// Removes and returns the messages that a record covers. Nil if it does not follow the last one, and must be ignored.
+    mutating func advance(over record: MessageRecord) -> [MessageRecord.Message]? {
+        guard record.after == loggedThrough, record.through > loggedThrough else { return nil }
+        var covered: [MessageRecord.Message] = []
         loggedThrough = record.through
         sortNewest()
         while let item = sorted.first, item.key <= loggedThrough {
-            sorted.removeFirst()
+            covered.append(sorted.removeFirst().message)
             size.remove(item.message.bytes)
             let rest = counts[item.source, default: 0] - 1
             counts[item.source] = rest > 0 ? rest : nil
@@ -74,7 +75,7 @@ struct UnloggedMessages: Sendable {
             sorted = []
             counts = [:]
         }
-        return true
+        return covered
     }
 
     /// The next records for a leader to propose. Each fits into an entry of `limit` bytes.

@@ -147,6 +147,9 @@ public struct HostedApplication<Machine: Application>: StateMachine {
                 throw RaftError(.corrupt, "the entry is for actors, and \(Machine.self) has none")
             }
             let acknowledgement = try messageApplier.apply(entry, to: &application, in: &context)
+            for mismatch in exchange(&context.messageStore.mismatches, with: []) {
+                TrapScope.reportDivergence(at: "\(mismatch.sender)", mismatch.text)
+            }
             return HostedOutput(acknowledgement: acknowledgement)
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)

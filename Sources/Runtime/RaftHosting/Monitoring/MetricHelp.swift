@@ -48,6 +48,7 @@ enum MetricHelp {
         "raft_parked_messages": "On the leader: the messages of actors that are held, or undelivered and not handled.",
         "raft_parked_message_bytes": "On the leader: the size of the parked messages.",
         "raft_held_timers": "On the leader: the timers of skipped entries, which wait for an operator.",
+        "raft_divergence_reports": "The divergences of a program that no operator has cleared.",
         "raft_held_effects": "On the leader: the effects that wait for the end of a hold.",
         "raft_failing_effects": "On the leader: the pending effects of which an attempt has failed.",
         "raft_time_offset_seconds": "On the leader: how far an application's time is ahead of the clocks of a quorum.",

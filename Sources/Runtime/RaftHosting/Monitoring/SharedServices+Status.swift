@@ -46,6 +46,7 @@ extension SharedServices {
         metrics.noteMemory(server.memoryUse)
         metrics.note(activity.gauges)
         metrics.note(store.gauges)
+        metrics.note(["divergence_reports": Double(traps.withLock { $0 }?.divergences.count ?? 0)])
         metrics.note(store.links)
         let page = metrics.page(
             store.nodeStatus, certificates.status, connectionCount: server.connectionCount,

@@ -67,7 +67,13 @@ extension ProcessServices {
         every(HangWatch.interval, atOnce: false) {
             [weak self, logger, fileLoop, endsAfterHang = settings.endsAfterHang] in
             for hang in ledger.hangs.look() { logger.error("\(Self.place(hang.cluster))\(hang.text)") }
-            fileLoop.post(Block { ledger.tick() })
+            fileLoop.post(
+                Block {
+                    ledger.tick()
+                    for report in ledger.recordDivergences() {
+                        logger.error("\(Self.place(report.cluster))\(report.summary)")
+                    }
+                })
             guard endsAfterHang, let hang = ledger.hangs.endless, !isEnding.withLock({ exchange(&$0, with: true) })
             else { return }
             logger.error("\(Self.place(hang.cluster))\(hang.text); this process ends, so that it can be restarted")

@@ -42,7 +42,9 @@ extension SharedServices: ProcessServices {
         @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [HangWatch.Hang] = []) {
             let items = traps.map {
                 HeldResponse.Item(
-                    id: $0.id, group: $0.group, kind: "\($0.subject.activity)", key: $0.subject.item, text: $0.summary)
+                    id: $0.id, group: $0.group,
+                    kind: $0.state == .diverged ? TrapLedger.allDivergences : "\($0.subject.activity)",
+                    key: $0.subject.item, text: $0.summary)
             }
             let hanging = hangs.prefix(100).map {
                 HeldResponse.Item(id: "", group: Trap.group(of: $0.cluster), kind: "hang", key: "", text: $0.text)
@@ -59,7 +61,7 @@ extension SharedServices: ProcessServices {
             }
         }
         guard !request.release.isEmpty else {
-            return respond(call, ledger?.listed ?? [], hangs: ledger?.hangs.all ?? [])
+            return respond(call, ledger.map { $0.divergences + $0.listed } ?? [], hangs: ledger?.hangs.all ?? [])
         }
         audit.serve(call, .application, "end the hold \(MemberText.escaped(request.release.cut(toBytes: 64)))") {
             [preparation] call in

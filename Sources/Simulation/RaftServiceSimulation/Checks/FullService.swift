@@ -4,6 +4,13 @@ struct FullService {
 
     let world: ServiceWorld
 
+    /// A deterministic program is never reported. Other reports are cleared, because they would excuse any silence.
+    func checkReports() throws {
+        let reports = world.hosts.flatMap { $0.traps?.release(TrapLedger.allDivergences) ?? [] }
+        guard let report = reports.first, !world.program.replaysDifferently else { return }
+        throw Violation(invariant: "N1", text: "a deterministic program is reported: \(report.summary)")
+    }
+
     /// Every account takes a message with a key, gets one from an actor, has a timer and an effect run, and answers a query.
     func check() throws {
         world.load = .none

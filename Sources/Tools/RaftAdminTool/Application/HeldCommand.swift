@@ -86,6 +86,8 @@ struct HeldDrop: AsyncParsableCommand {
             The application is not told. These words drop many messages between actors, in all groups: `undelivered` those \
             that could not be delivered, `replies` the held replies and calls of `undelivered`, and `messages` all that wait.
 
+            It also clears the report of a divergence; `divergence` clears all.
+
             \(Failure.exitCodeHelp)
             """)
 
@@ -101,7 +103,9 @@ struct HeldDrop: AsyncParsableCommand {
             try await HeldTable.repair(work.drop, in: work.group, options)
             return try Group.say("dropped \(ByteText.legible(id))", options)
         }
+        if id == TrapLedger.allDivergences { return try await clearReports() }
         let item = try await HeldTable(options).item(id)
+        if item.kind == TrapLedger.allDivergences { return try await clearReports() }
         guard item.kind == "effect" || item.kind == "timer", !item.key.isEmpty else {
             throw Failure(
                 .refused,
@@ -112,5 +116,10 @@ struct HeldDrop: AsyncParsableCommand {
             .init(item.kind == "timer" ? .dropTimer : .dropEffect, id: item.key), in: item.group, options)
         try Group.say(
             "dropped \(item.kind) \(item.key)" + (try await HeldTable(options, releasing: id).absence), options)
+    }
+
+    private func clearReports() async throws {
+        let cleared = try await HeldTable(options, releasing: id)
+        try Group.say("cleared reports of divergence: \(cleared.rows.count)\(cleared.absence)", options)
     }
 }

@@ -111,7 +111,7 @@ extension LeaderRules {
     /// Compares the state digests that this node and its peers report for the same entry.
     mutating func compare(_ digest: StateDigest, of member: NodeID, _ effects: inout Effects) {
         let difference = digest.scope == 0 ? states.note(digest, of: member) : codedStates.note(digest, of: member)
-        if let difference { effects.alarm(difference) }
+        if let difference { effects.add(.note(Diagnostic(weight: .error, text: difference, isDivergence: true))) }
     }
 
     /// Whether a member's state differs from the one that most members have. It must not spread, so such a member neither

@@ -46,6 +46,9 @@ struct StateDigester {
     ///
     /// - Returns: nil unless the state is `Codable` and outvoted.
     func beginRepair(through last: LogID, in applier: isolated some ApplierContext) -> Repair? {
+        if applier.gate.isOutvoted {
+            applier.traps?.reportDivergence("the state of member \(applier.settings.id) differed, and was replaced")
+        }
         guard applier.gate.isOutvoted, coded != nil, ownDigest(in: applier) == nil else { return nil }
         return Repair(outvoted: outvotedState(after: last, in: applier))
     }
@@ -93,8 +96,9 @@ struct StateDigester {
         guard let new = CodedState.of(applier.machine) else { return }
         let logger = applier.logger
         let index = applier.lastAppliedID.index
-        applier.builder?.betweenBuilds {
+        applier.builder?.betweenBuilds { [traps = applier.traps] in
             guard let place = outvoted.difference(from: new) else { return }
+            traps?.reportDivergence(at: place, "replicas differed \(place)")
             logger?.error("the replaced state differed from the leader's after entry \(index), \(place)")
         }
     }

@@ -98,9 +98,12 @@ struct ReplayChecker {
         guard !fields.isEmpty else { return nil }
 
         let finding = mark.finding(fields, since: first, in: version)
-        // A refusal would keep all members down after a power cut, and there is no earlier program to go back to.
-        if isSameProgram { return "\(finding). \(sameProgramAdvice)" }
         let settings = applier.settings
+        // A refusal would keep all members down after a power cut, and there is no earlier program to go back to.
+        if isSameProgram {
+            if settings.comparesCodableStates { applier.traps?.reportDivergence(finding) }
+            return "\(finding). \(sameProgramAdvice)"
+        }
         if settings.acceptsChangedReplay || !settings.comparesCodableStates { return finding }
         let cause =
             version < mark.version
@@ -119,13 +122,16 @@ struct ReplayChecker {
         guard let builder = applier.builder else { return }
         // Only an independent copy gets here.
         nonisolated(unsafe) let copy: any StateMachine = applier.machine
+        let isReplicated = applier.settings.comparesCodableStates
         builder.betweenBuilds { [check, traps = applier.traps, logger = applier.logger] in
             guard !builder.hasStopped, let state = try? traps.runOnState(.savingState, { check.fingerprint(copy) })
             else { return }
             let fields = state.differences(from: mark.state, start: StateFingerprint(fields: [:]))
             check.state.withLock { $0.compared = mark.entry }
             guard !fields.isEmpty else { return }
-            logger?.warning("\(mark.finding(fields, since: first, in: mark.version)). \(sameProgramAdvice)")
+            let finding = mark.finding(fields, since: first, in: mark.version)
+            if isReplicated { traps?.reportDivergence(finding) }
+            logger?.warning("\(finding). \(sameProgramAdvice)")
         }
     }
 

@@ -44,10 +44,13 @@ package final class HoldExchange: Sendable {
         guard let cluster = state.withLock({ $0.cluster }) else { return [] }
         let heldThere = Set(state.withLock { $0.heard[member]?.report.held } ?? [])
         let traps = ledger.all
-        let news = traps.filter { heldThere.contains($0.number) ? $0.state.hasEnded : $0.state.isShared }
+        let news = traps.filter { heldThere.contains($0.number) ? $0.state.hasEnded : $0.state.isPassedOn }
         return HoldReport(
             generation: cluster.generation, release: release(in: cluster),
-            held: traps.filter(\.state.isShared).map(\.number), news: news.suffix(Self.maximumNewsCount)
+            held: traps.filter(\.state.isPassedOn).map(\.number),
+            // 0.6.0 takes no divergences, so they must not displace holds.
+            news: (news.filter { $0.state == .diverged } + news.filter { $0.state != .diverged }).suffix(
+                Self.maximumNewsCount)
         ).encoded
     }
 

@@ -66,7 +66,9 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// What an operator should know.
     package var problems: [String] {
         let otherHangs = hangs.filter { !$0.blocksReplica }.map(\.text)
-        return obstacles + otherHangs + (isWaiting ? [] : holds.map { "\($0.summary); see `raft held list`" })
+        let divergences = ledger.divergences.filter { $0.cluster == cluster }.map(\.summary)
+        return obstacles + divergences + otherHangs
+            + (isWaiting ? [] : holds.map { "\($0.summary); see `raft held list`" })
     }
 
     // MARK: Running the program's code

@@ -29,7 +29,10 @@ package struct Trap: Hashable, Sendable {
         case sharedBeforeVersion
         /// No longer, unless the build that has trapped comes back.
         case superseded
+        /// No hold, but the open report of a divergence. 0.6.0 takes it for `released`.
+        case diverged
 
+        var isPassedOn: Bool { isShared || self == .diverged }
         var isShared: Bool { self == .shared || self == .sharedBeforeVersion }
         var hasEnded: Bool { self == .released || self == .superseded }
     }
@@ -67,6 +70,9 @@ package struct Trap: Hashable, Sendable {
 
     /// What has happened, and what follows from it.
     package var summary: String {
+        if state == .diverged {
+            return "divergence: \(MemberText.escaped(subject.text)); check the data, then run `raft held drop \(id)`"
+        }
         if subject.isName { return subject.report }
         let consequence =
             switch (place?.standing, subject.activity) {

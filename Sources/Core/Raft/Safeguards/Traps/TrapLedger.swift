@@ -25,6 +25,7 @@ package final class TrapLedger: Sendable {
     let nextRetry = Locked<Duration?>(nil)
     /// Whether an effect is running that was also running during two crashes.
     let isTryingSuspect = Atomic(false)
+    let newDivergences = Locked<[Trap]>([])
     /// Grows whenever a hold begins or ends.
     let revision = Atomic(0)
     /// The callbacks for each new ``revision``, by cluster.
@@ -120,12 +121,13 @@ package final class TrapLedger: Sendable {
         return trap
     }
 
-    /// Ends the holds with this ``Trap/id``, or all of them, and returns them. The id of a name stands for all its holds.
+    /// Ends the holds and reports with this ``Trap/id``, or all of them, and returns them. The id of a name stands for all its holds.
     package func release(_ id: String?) -> [Trap] {
         var released: [Trap] = []
         change { traps in
-            for at in traps.indices where isHeld(traps[at]) {
-                guard id == nil || id == traps[at].id || id == traps[at].ofWholeName.id else { continue }
+            for at in traps.indices where isHeld(traps[at]) || traps[at].state == .diverged {
+                let commonID = traps[at].state == .diverged ? Self.allDivergences : traps[at].ofWholeName.id
+                guard id == nil || id == traps[at].id || id == commonID else { continue }
                 released.append(traps[at])
                 traps[at].state = .released
             }
@@ -145,7 +147,7 @@ package final class TrapLedger: Sendable {
             var changed = before
             body(&changed)
             while changed.count > Self.maximumCount,
-                let old = changed.firstIndex(where: { $0.place == nil && !isHeld($0) })
+                let old = changed.firstIndex(where: { $0.place == nil && !isHeld($0) && $0.state != .diverged })
                     ?? changed.firstIndex(where: { $0.place == nil })
             {
                 changed.remove(at: old)

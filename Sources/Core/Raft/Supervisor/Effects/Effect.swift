@@ -122,6 +122,8 @@ struct Diagnostic: Sendable {
     enum Weight: Sendable { case info, warning, error }
     let weight: Weight
     let text: String
+    /// Whether it must stay reported until an operator clears it.
+    var isDivergence = false
 }
 
 /// The effects that a step has decided on so far, in order.

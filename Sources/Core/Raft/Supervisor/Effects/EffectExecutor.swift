@@ -144,6 +144,7 @@ final class EffectExecutor: Sendable {
                 call.succeed()
             case .note(let note):
                 log(note)
+                if note.isDivergence { applier.traps?.reportDivergence(note.text) }
             case .trace(let more):
                 steps += more
             }

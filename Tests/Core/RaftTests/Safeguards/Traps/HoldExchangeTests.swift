@@ -43,6 +43,19 @@ struct HoldExchangeTests {
         #expect(holderCount == 0)
     }
 
+    @Test("A divergence holds nothing, and stays reported everywhere until an operator clears it")
+    func divergence() throws {
+        for _ in 1...2 { hosts[1].traps.reportDivergence(at: "ann", "ann differs") }
+        #expect(hosts[1].traps.ledger.recordDivergences().count == 1)
+        for host in hosts { try host.restart(build: "b") }
+        settle()
+        #expect(holderCount == 0 && hosts.allSatisfy { $0.traps.ledger.divergences.count == 1 })
+        #expect(hosts[1].traps.problems.first?.contains("ann differs") == true)
+        _ = hosts[2].traps.ledger.release(TrapLedger.allDivergences)
+        settle()
+        #expect(hosts.allSatisfy { $0.traps.ledger.divergences.isEmpty })
+    }
+
     @Test("A hold lasts until all run another build with its version, and a rollback brings it back")
     func rollout() throws {
         _ = hosts[1].traps.ledger.hold(.command, named: "redeem")

@@ -54,6 +54,7 @@ struct ProcessEndTests {
 
     @Test("An entry that the member has applied before is no suspect")
     func killedInReplay() throws {
+        machine.logEnd = LogID(term: 1, index: 5)
         machine.traps.noteApplied(through: 5)
         for _ in 1...3 {
             beginEntry(5)

@@ -13,6 +13,7 @@ final class TrappingMachine {
 
     let id: NodeID
     var isDiskFull = false
+    var logEnd = LogID.zero
     var isVersionInForce = true
     var generation: UInt64 = 1
     private(set) var traps: ReplicaTraps!
@@ -43,7 +44,7 @@ final class TrappingMachine {
         }
         traps = ReplicaTraps(
             ledger, cluster: "shop/group-\(id)", version: version, node: MessageQueue(loop: ManualLoop()))
-        traps.open(ApplierStart(logEnd: .zero))
+        traps.open(ApplierStart(logEnd: logEnd))
         exchange = HoldExchange(ledger)
         isVersionInForce = version == 0
     }
