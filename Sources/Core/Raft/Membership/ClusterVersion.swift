@@ -19,8 +19,10 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let peerAddresses = standbys
     /// Idempotency keys of actors, and all that release 0.6.0 writes anew.
     package static let idempotencyKeys = ClusterVersion(rawValue: 5)
+    /// The keys of the effects of one call to an actor do not depend on their order.
+    package static let unorderedEffects = ClusterVersion(rawValue: 6)
     /// The newest version that this program can read and write.
-    public static let newest = idempotencyKeys
+    public static let newest = unorderedEffects
 
     public static func < (a: ClusterVersion, b: ClusterVersion) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftCodable
 
 // Timers and effects are coded under the name of their kind, so that the fields of different kinds are compared apart.
 
@@ -41,6 +42,15 @@ extension ActorGroup {
             var limits = type.flatMap { own($0) } ?? EffectLimits()
             limits.queue = limits.queue.isEmpty ? kind : "\(kind)/\(limits.queue)"
             return limits
+        }
+
+        /// Orders the effects of one call, so that a loop over a `Set` gives each the same key on every replica. The case comes
+        /// first, so that effects of different cases keep their keys even if their values differ. Replays depend on it.
+        var rank: (UInt64, UInt64) {
+            let coded: any Encodable = value
+            let kind = Fingerprinter.hashes(of: coded)?.kind
+            let digest = try? CodedDigest.value(ofMessage: coded)
+            return (kind ?? 0, digest ?? 0)
         }
 
         /// Names the effect in the whole service; an ``EffectID`` is unique only in its group.

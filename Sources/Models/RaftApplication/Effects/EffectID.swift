@@ -9,7 +9,7 @@ public struct EffectID: Hashable, Comparable, Sendable, CustomStringConvertible 
     /// Counts the effects of that entry, from 0. For the timers of actors, each actor begins at a number of its own.
     public let number: UInt32
 
-    /// Orders effects as they were requested.
+    /// Orders effects as they were requested, except among those of one call to an actor.
     public static func < (a: EffectID, b: EffectID) -> Bool { (a.index, a.number) < (b.index, b.number) }
 
     public var description: String { "\(index).\(number)" }

@@ -10,20 +10,30 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     }
 
     /// A removed one stays without its effect, until half of all are such.
-    private var slots: [(id: EffectID, effect: Effect?)] = []
+    ///
+    /// The number plus the offset gives the order of the requests. That may differ between replicas, so no digest covers it.
+    private var slots: [(id: EffectID, effect: Effect?, offset: Int32)] = []
     private(set) var count = 0
 
-    init(_ records: [Record] = []) {
+    init(_ records: [Record] = [], offsets: [Int32] = []) {
         for record in records { append(record.effect, EffectID(index: LogIndex(record.index), number: record.number)) }
+        for (at, offset) in zip(slots.indices, offsets) { slots[at].offset = offset }
+    }
+
+    /// One for each of the ``records``; nil if all were requested in the order of their ids.
+    var offsets: [Int32]? {
+        let offsets = slots.filter { $0.effect != nil }.map(\.offset)
+        return offsets.contains { $0 != 0 } ? offsets : nil
     }
 
     var records: [Record] {
-        slots.compactMap { id, effect in effect.map { Record(index: id.index.rawValue, number: id.number, effect: $0) }
+        slots.compactMap { id, effect, _ in
+            effect.map { Record(index: id.index.rawValue, number: id.number, effect: $0) }
         }
     }
 
     mutating func append(_ effect: Effect, _ id: EffectID) {
-        slots.append((id, effect))
+        slots.append((id, effect, 0))
         count += 1
     }
 
@@ -32,16 +42,35 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     mutating func renumber(ofLastEntry index: LogIndex, wanted: (Effect) -> UInt32) {
         let start = firstOffset(below: slots.count) { slots[$0].id.index >= index }
         guard start < slots.count else { return }
-        let groups = Dictionary(grouping: slots[start...].compactMap(\.effect), by: wanted)
+        let groups = Dictionary(grouping: slots[start...].filter { $0.effect != nil }) { $0.effect.map(wanted) ?? 0 }
         slots.removeSubrange(start...)
         var number: UInt32 = 0
         for (first, effects) in groups.sorted(by: { $0.key < $1.key }) {
             number = max(number, first)
-            for effect in effects {
-                slots.append((EffectID(index: index, number: number), effect))
+            for slot in effects {
+                slots.append((EffectID(index: index, number: number), slot.effect, slot.offset))
                 number += 1
             }
         }
+    }
+
+    /// Gives the newest effects their ids in the order of `rank`. Those of equal rank keep their order.
+    mutating func sortLast(_ count: Int, by rank: (Effect) -> (UInt64, UInt64)) {
+        let start = slots.count - count
+        let requested = slots[start...].compactMap(\.effect)
+        let ranks = requested.map(rank)
+        for (place, source) in ranks.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
+            slots[start + place].effect = requested[source]
+            slots[start + place].offset = Int32(clamping: source - place)
+        }
+    }
+
+    func inOrderOfRequests(_ ids: [EffectID]) -> [EffectID] {
+        guard ids.count > 1 else { return ids }
+        let places = ids.map { id in
+            (id.index, Int64(id.number) + Int64(self[id] == nil ? 0 : slots[position(after: id) - 1].offset))
+        }
+        return ids.indices.sorted { places[$0] < places[$1] }.map { ids[$0] }
     }
 
     mutating func remove(_ id: EffectID) {

@@ -172,7 +172,7 @@ struct DutyRules {
         _ context: ApplicationContext<Machine>, _ limitsOf: (Machine.Effect, EffectID) -> EffectLimits
     ) {
         guard context.effects.count > 0 else { return }
-        for id in newEffects(in: context) {
+        for id in context.effects.inOrderOfRequests(newEffects(in: context)) {
             cursor = max(cursor ?? id, id)
             guard held[id] == nil, let effect = context.effects[id] else { continue }
             let limits = limitsOf(effect, id)

@@ -10,6 +10,7 @@ enum SavedContext<Machine: Application> {
         var time: Int64
         var timers: [TimerTable<Machine.Timer>.Record]
         var effects: [PendingEffects<Machine.Effect>.Record]
+        var effectOffsets: [Int32]?
     }
 
     static func write(_ context: ContextCopy<Machine>, to sink: StateSnapshot.Sink) throws {
@@ -23,7 +24,9 @@ enum SavedContext<Machine: Application> {
         }
         if hasKeys, !writesNamedKeys { try Section.keys.put(context.keys.encoded, into: sink) }
 
-        var agenda = Agenda(time: context.time.nanoseconds, timers: [], effects: context.effects.records)
+        var agenda = Agenda(
+            time: context.time.nanoseconds, timers: [], effects: context.effects.records,
+            effectOffsets: context.effects.offsets)
         if context.clusterVersion < .pagedTimers {
             agenda.timers = try context.timerRecords()
         } else if context.timers.count > 0 {
@@ -48,7 +51,7 @@ enum SavedContext<Machine: Application> {
             let agenda = try CodedValue.state(Agenda.self, from: bytes)
             context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
             context.timers.add(agenda.timers)
-            context.effects = PendingEffects(agenda.effects)
+            context.effects = PendingEffects(agenda.effects, offsets: agenda.effectOffsets ?? [])
         }
         return context
     }

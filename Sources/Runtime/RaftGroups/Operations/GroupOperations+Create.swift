@@ -39,9 +39,10 @@ extension GroupOperations {
     /// as by the first release.
     private var firstPolicy: ClusterConfiguration.Policy {
         guard settings.layout != nil, template.raisesClusterVersion else { return .init() }
-        let allReadNewest = connections.peers.values.allSatisfy { $0.beat?.version ?? .first >= .newest }
-        guard allReadNewest || template.applicationVersion > 0 else { return .init() }
-        return .init(version: allReadNewest ? .newest : .places, applicationVersion: template.applicationVersion)
+        let common = connections.peers.values.reduce(ClusterVersion.newest) { min($0, $1.beat?.version ?? .first) }
+        guard common >= .idempotencyKeys || template.applicationVersion > 0 else { return .init() }
+        return .init(
+            version: common >= .idempotencyKeys ? common : .places, applicationVersion: template.applicationVersion)
     }
 
     private func retry(_ attempt: Attempt, because obstacle: String) {

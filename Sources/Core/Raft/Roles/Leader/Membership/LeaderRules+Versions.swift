@@ -26,12 +26,14 @@ extension LeaderRules {
         if state.settings.environment.dataForm?.isNeeded != true {
             policy.version = min(policy.version, max(configuration.policy.version, .places))
         }
-        if let wanted = state.settings.environment.wantedVersion ?? state.settings.environment.dataForm?.wantedVersion,
-            wanted > policy.version,
-            wanted <= common.cluster,
-            state.settings.environment.share?.host(below: wanted) == nil
-        {
-            policy.version = max(policy.version, wanted)
+        if let wanted = state.settings.environment.wantedVersion ?? state.settings.environment.dataForm?.wantedVersion {
+            // Beside a member of 0.6.0, actors must still get that release's version.
+            for step in [min(wanted, .idempotencyKeys), wanted]
+            where step > policy.version && step <= common.cluster
+                && state.settings.environment.share?.host(below: step) == nil
+            {
+                policy.version = step
+            }
         }
         // The first version has no place for it.
         guard policy.version >= .places else { return }

@@ -1,0 +1,59 @@
+import Testing
+
+@testable import Raft
+@testable import RaftApplication
+
+private struct Payroll: ReplicatedActor {
+    typealias Effect = String
+
+    static let kind = "payroll"
+    static let messages: [any ActorMessage<Self>.Type] = [Pay.self]
+
+    struct Pay: ActorMessage {
+        static let name = "pay"
+        var people: [String]
+
+        func apply(to payroll: inout Payroll, in context: inout Payroll.Context) {
+            for person in people { context.request(person) }
+        }
+    }
+}
+
+private enum Firm: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Payroll.self]
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
+@Suite("The keys of one call's effects")
+struct EffectKeyTests {
+    private let people = (0..<20).map { "person \($0 % 18)" }
+
+    private func context(paying people: [String], version: ClusterVersion = .newest) throws -> ApplicationContext<
+        ActorGroup<Firm>
+    > {
+        var replica = LoneReplica<ActorGroup<Firm>>(ActorGroup(), version: version)
+        try replica.apply(.init(Payroll.Pay(people: people), to: "a"))
+        return replica.machine.context
+    }
+
+    private func byKey(_ context: ApplicationContext<ActorGroup<Firm>>) -> [String?] {
+        context.effects.records.map { $0.effect.value as? String }
+    }
+
+    @Test("They do not depend on the order of the requests")
+    func unordered() throws {
+        #expect(try byKey(context(paying: people)) == byKey(context(paying: people.reversed())))
+    }
+
+    @Test("Entries of an earlier cluster version keep their keys")
+    func released() throws { #expect(try byKey(context(paying: people, version: .idempotencyKeys)) == people) }
+
+    @Test("The effects still begin in the order of their requests, also after a snapshot")
+    func order() throws {
+        var context = try context(paying: people)
+        context.effects = PendingEffects(context.effects.records, offsets: context.effects.offsets ?? [])
+        var rules = DutyRules(maximumReportCount: 10)
+        let step = rules.step(context, time: context.now, now: .zero, slotCount: 100)
+        #expect(step.start.map { context.effects[$0.id]?.value as? String } == people)
+    }
+}
