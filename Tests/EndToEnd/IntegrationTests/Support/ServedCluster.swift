@@ -12,6 +12,8 @@ final class ServedCluster {
     var program = "raft"
     /// Further variables of those nodes.
     var environment: [String: String] = [:]
+    /// The members that use another CA file than `ca.pem`.
+    var authorityFiles: [Int: String] = [:]
     private(set) var programs: [Int: RunningProgram] = [:]
     private let layout: DevLayout
     let electionTimeout: Duration
@@ -93,8 +95,11 @@ final class ServedCluster {
     private func launch(
         _ id: Int, data: String, _ options: [String], openFiles: Int? = nil
     ) throws -> RunningProgram {
-        try RaftProgram.start(
-            layout.serveArguments(id, data: file(data)) + options, program: program,
+        let arguments = layout.serveArguments(id, data: file(data)).map {
+            $0 == file("ca.pem") ? authorityFiles[id] ?? $0 : $0
+        }
+        return try RaftProgram.start(
+            arguments + options, program: program,
             environment: [
                 "RAFT_ELECTION_TIMEOUT": "\(Int(electionTimeout / .milliseconds(1)))ms",
                 "RAFT_HEARTBEAT": "\(Int(electionTimeout / .milliseconds(8)))ms",
