@@ -96,14 +96,17 @@ static void await_report(raft_trap trap) {
 
 static void handle(int number, siginfo_t *info, void *context) {
     // The runtime aborts when malloc fails.
-    raft_trap trap = {.lacks_memory = errno == ENOMEM};
+    const int error = errno;
+    raft_trap trap = {.lacks_memory = error == ENOMEM};
     const bool has_trapped = is_trap(number, info);
-    if (has_trapped) {
+    if (has_trapped) marker(&trap);
+    // Outside a scope the fault is the program's own business. Its handler may mend it, as a virtual machine does.
+    if (trap.scope) {
         set_deadline(number);
-        marker(&trap);
-        if (trap.scope) await_report(trap);
+        await_report(trap);
         alarm(earlier_deadline_seconds);
     }
+    errno = error;
     const struct sigaction *next = &earlier[number];
     const bool is_unhandled = next->sa_handler == SIG_DFL || next->sa_handler == SIG_IGN;
     if (is_unhandled && has_trapped && getpid() == 1) end_process(0);
@@ -113,10 +116,10 @@ static void handle(int number, siginfo_t *info, void *context) {
         if (RAFT_DARWIN || info->si_code <= 0 || number == SIGTRAP) raise(number);
         return;
     }
+    if (next->sa_flags & SA_NODEFER) unblock(number);
+    if (!trap.scope) pthread_sigmask(SIG_BLOCK, &next->sa_mask, NULL);
     if (next->sa_flags & SA_SIGINFO) next->sa_sigaction(number, info, context);
     else next->sa_handler(number);
-    // That handler may have mended a fault of its own, as a virtual machine does.
-    if (has_trapped && request_count == 0) alarm(0);
 }
 
 static void free_stack(void *stack) {

@@ -87,7 +87,8 @@ public final class KeyValueMachine: StateMachine {
         background: (any Loop)? = nil
     ) throws {
         try self.init(
-            directory: directory, initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes,
+            directory: WorkingDirectory().resolve(directory), initialMapBytes: initialMapBytes,
+            maximumMapBytes: maximumMapBytes,
             background: background, verifySource: { _ in })
     }
 

@@ -39,6 +39,7 @@ extension ProcessSettings {
             kind, kind == .host ? Configuration(onHost: id, cluster: cluster) : Configuration(id: id, cluster: cluster))
         (self.directory, self.listen, self.tls) = (directory, listen, tls)
         adopt(options)
+        resolvePaths()
         node.raisesClusterVersion = !Configuration.holdsVersion(
             getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })
         configure(&node)

@@ -3,6 +3,9 @@ internal import RaftPlatform
 
 /// The operating system's files. Directories are created for their owner alone (0700), and so are files (0600).
 public struct POSIXFileSystem: FileSystem {
+    private let base = WorkingDirectory()
+
+    /// Relative paths begin at the present working directory, even if the program changes that later.
     public init() {}
 
     public var processID: Int { Int(getpid()) }
@@ -16,12 +19,14 @@ public struct POSIXFileSystem: FileSystem {
 
     public func kind(of path: String) throws(RaftError) -> FileKind? {
         var status = stat()
-        guard lstat(path, &status) == 0 else {
+        guard lstat(base.resolve(path), &status) == 0 else {
             if errno == ENOENT { return nil }
             throw failed("look at", path)
         }
         // Follow symbolic links: operators link data directories to other disks.
-        if status.st_mode & S_IFMT == S_IFLNK, stat(path, &status) != 0 { throw failed("follow the link", path) }
+        if status.st_mode & S_IFMT == S_IFLNK, stat(base.resolve(path), &status) != 0 {
+            throw failed("follow the link", path)
+        }
         switch status.st_mode & S_IFMT {
         case S_IFREG: return .file
         case S_IFDIR: return .directory
@@ -37,29 +42,33 @@ public struct POSIXFileSystem: FileSystem {
             case .createOrKeep: O_RDWR | O_CREAT
             case .createEmpty: O_RDWR | O_CREAT | O_TRUNC
             }
-        return POSIXFile(path: path, descriptor: try Self.descriptor(path, flags))
+        return POSIXFile(path: path, descriptor: try descriptor(of: path, flags))
     }
 
-    private static func descriptor(_ path: String, _ flags: Int32) throws(RaftError) -> Int32 {
+    private func descriptor(of path: String, _ flags: Int32) throws(RaftError) -> Int32 {
         while true {
-            let descriptor = SpareFiles.shared.opening { openFile(path, flags | O_CLOEXEC, 0o600) }
+            let descriptor = SpareFiles.shared.opening { openFile(base.resolve(path), flags | O_CLOEXEC, 0o600) }
             if descriptor >= 0 { return descriptor }
             if errno != EINTR { throw failed("open", path) }
         }
     }
 
     public func rename(_ path: String, to newPath: String) throws(RaftError) {
-        guard renameFile(path, newPath) == 0 else { throw failed("rename", "\(path) to \(newPath)") }
+        guard renameFile(base.resolve(path), base.resolve(newPath)) == 0 else {
+            throw failed("rename", "\(path) to \(newPath)")
+        }
     }
 
     /// Calls `unlink`. The removal is durable once the directory is synced. The space of a large file is freed in
     /// steps, so that syncs at the same time need not wait; this makes the call slightly slower.
     public func remove(_ path: String) throws(RaftError) {
-        guard raft_remove(path) == 0 || (errno == EISDIR && rmdir(path) == 0) else { throw failed("remove", path) }
+        guard raft_remove(base.resolve(path)) == 0 || (errno == EISDIR && rmdir(base.resolve(path)) == 0) else {
+            throw failed("remove", path)
+        }
     }
 
     public func list(_ directory: String) throws(RaftError) -> [String] {
-        let descriptor = try Self.descriptor(directory, O_RDONLY | O_DIRECTORY)
+        let descriptor = try descriptor(of: directory, O_RDONLY | O_DIRECTORY)
         guard let stream = fdopendir(descriptor) else {
             let code = errno
             _ = closeFile(descriptor)
@@ -81,12 +90,12 @@ public struct POSIXFileSystem: FileSystem {
     }
 
     public func makeDirectory(_ path: String) throws(RaftError) {
-        guard mkdir(path, 0o700) == 0 else { throw failed("make directory", path) }
+        guard mkdir(base.resolve(path), 0o700) == 0 else { throw failed("make directory", path) }
     }
 
     /// Syncs the directory, which makes created, removed and renamed files in it durable.
     public func syncDirectory(_ path: String) throws(RaftError) {
-        let descriptor = try Self.descriptor(path, O_RDONLY | O_DIRECTORY)
+        let descriptor = try descriptor(of: path, O_RDONLY | O_DIRECTORY)
         defer { _ = closeFile(descriptor) }
         while raft_sync(descriptor) != 0 {
             if errno != EINTR { throw failed("sync directory", path) }

@@ -63,6 +63,7 @@ final class IndexFile {
             let mode = isInspection ? MDB_RDONLY | MDB_NOLOCK : writing | MDB_NOSYNC
             let flags = UInt32(mode | MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSUBDIR)
             try check(mdb_env_open(environment, path, flags, 0o600), "open \(path)")
+            _ = fcntl(Self.file(of: environment), F_SETFD, FD_CLOEXEC)
             // LMDB 1.0 knows this only once the file is open.
             guard Int(mdb_env_get_maxkeysize(environment)) >= KeyValueLimits.maximumKeyBytes else {
                 throw RaftError(

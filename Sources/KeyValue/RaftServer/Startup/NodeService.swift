@@ -52,7 +52,9 @@ public final class NodeService: Sendable {
     public static func start(
         _ configuration: ServerConfiguration, logger: Logger
     ) async throws(RaftError) -> NodeService {
-        try await start(ProcessSettings(configuration), logger: logger)
+        var settings = ProcessSettings(configuration)
+        settings.resolvePaths()
+        return try await start(settings, logger: logger)
     }
 
     package static func start(_ wanted: ProcessSettings, logger: Logger) async throws(RaftError) -> NodeService {

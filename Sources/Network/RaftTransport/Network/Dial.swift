@@ -128,6 +128,7 @@ final class Dial: @unchecked Sendable {
             .channelInitializer { [self] channel in
                 channel.eventLoop.makeCompletedFuture {
                     self.channel = channel
+                    channel.closeOnExec()
                     guard let session = TLSSession(tls, purpose: purpose, policy: policy) else {
                         throw RaftError(.transport, "out of memory for a connection")
                     }

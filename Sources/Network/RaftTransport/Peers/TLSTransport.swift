@@ -219,6 +219,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     ) {
         ClientBootstrap(group: connections.eventLoop)
             .connectTimeout(limits.handshakeTimeout.timeAmount)
+            .channelInitializer { channel in channel.eventLoop.makeCompletedFuture { channel.closeOnExec() } }
             .connect(toAnyOf: addresses, of: target, on: connections.eventLoop)
             .whenComplete { [self] result in
                 switch result {

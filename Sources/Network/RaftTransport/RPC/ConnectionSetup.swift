@@ -24,6 +24,17 @@ enum ConnectionSetup {
     ]
 }
 
+extension Channel {
+    /// Keeps the program's children from inheriting the socket, which would then outlive this process. SwiftNIO does not.
+    ///
+    /// Call it on the channel's event loop.
+    package func closeOnExec() {
+        _ = try? pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            fcntl($0, F_SETFD, FD_CLOEXEC)
+        }
+    }
+}
+
 extension Duration {
     /// The duration as a NIO time amount, from zero to a hundred years: larger values would overflow NIO's arithmetic
     /// and trap.

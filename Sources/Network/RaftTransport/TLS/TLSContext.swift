@@ -46,7 +46,9 @@ public final class TLSContext: Sendable {
     let fenceCause = Locked<String?>(nil)
 
     /// - Throws: `RaftError.Code.transport`, naming the file, what is wrong with it, and what to do.
-    public convenience init(_ files: TLSFiles) throws(RaftError) { try self.init(files, keptLists: []) }
+    public convenience init(_ files: TLSFiles) throws(RaftError) {
+        try self.init(files.resolved(in: WorkingDirectory()), keptLists: [])
+    }
 
     /// - Parameter admitsRevoked: only for the client that brings revoked members their list.
     package init(

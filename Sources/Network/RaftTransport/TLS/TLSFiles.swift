@@ -1,3 +1,5 @@
+package import Raft
+
 /// The treatment of a certificate whose authority has no current revocation list.
 public enum RevocationPolicy: String, Hashable, Sendable, CaseIterable {
     /// Refuse the certificate. Otherwise an attacker who can block the renewal of a list could reinstate what it
@@ -37,5 +39,15 @@ public struct TLSFiles: Hashable, Sendable {
         self.ca = ca
         self.crl = crl
         self.revocation = revocation
+    }
+}
+
+extension TLSFiles {
+    package func resolved(in base: WorkingDirectory) -> TLSFiles {
+        var files = self
+        (files.certificate, files.key) = (base.resolve(certificate), base.resolve(key))
+        (files.ca, files.crl) = (base.resolve(ca), crl.map(base.resolve))
+        if let identities { files.identities?.path = base.resolve(identities.path) }
+        return files
     }
 }

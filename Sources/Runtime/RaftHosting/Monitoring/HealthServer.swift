@@ -2,6 +2,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Raft
 internal import RaftPlatform
+internal import RaftTransport
 
 /// Answers `raft health` on this machine, at a Unix socket. Whoever may write to the socket may ask; no certificate is
 /// needed.
@@ -18,7 +19,7 @@ final class HealthServer: Sendable {
     private let check: CurrentCheck
 
     private init(_ path: String, _ channel: any Channel, _ check: CurrentCheck) {
-        self.path = path
+        self.path = WorkingDirectory().resolve(path)
         self.channel = channel
         self.check = check
     }
@@ -27,8 +28,11 @@ final class HealthServer: Sendable {
     /// process has left is replaced.
     static func start(at path: String, on eventLoop: any EventLoop) async throws(RaftError) -> HealthServer {
         let check = CurrentCheck()
-        let bootstrap = ServerBootstrap(group: eventLoop).childChannelInitializer { channel in
+        let bootstrap = ServerBootstrap(group: eventLoop).serverChannelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture { channel.closeOnExec() }
+        }.childChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
+                channel.closeOnExec()
                 try channel.pipeline.syncOperations.addHandler(HealthHandler(check))
             }
         }

@@ -56,6 +56,20 @@ package struct ProcessSettings: Sendable {
         (peerListener, limits) = (options.peerListener, options.limits)
     }
 
+    /// Makes all paths absolute, so that the program may change its working directory. That of `health` must stay short.
+    package mutating func resolvePaths() {
+        let base = WorkingDirectory()
+        directory = base.resolve(directory)
+        tls = tls.resolved(in: base)
+        audit = audit.map(base.resolve)
+        keyValue.traces = keyValue.traces.map(base.resolve)
+        if let folder = backup?.directory { backup?.directory = base.resolve(folder) }
+        guard var peers = peerListener else { return }
+        (peers.certificate, peers.key) = (peers.certificate.map(base.resolve), peers.key.map(base.resolve))
+        (peers.ca, peers.crl) = (peers.ca.map(base.resolve), peers.crl.map(base.resolve))
+        peerListener = peers
+    }
+
     /// Checks the generation, and then lets `prepare` look at the directory before it is opened.
     package func beginStart(_ prepare: (inout NodeStart) throws(RaftError) -> Void) throws(RaftError) -> NodeStart {
         try GenerationGuard(self).checkStart()

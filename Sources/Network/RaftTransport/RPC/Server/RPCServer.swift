@@ -304,6 +304,7 @@ public final class RPCServer: Sendable {
     }
 
     private func accepted(_ channel: any Channel) throws {
+        channel.closeOnExec()
         guard let place = connections.enter(channel) else {
             if !connections.isClosed {
                 refuse(.places, "\(limits.maximumConnections) connections are open already", channel)
