@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #if RAFT_LINUX
 #include <malloc.h>
@@ -25,6 +26,13 @@ int64_t raft_raise_open_files(void) {
     raised.rlim_cur = limit.rlim_max < most ? limit.rlim_max : most;
     if (raised.rlim_cur > limit.rlim_cur && setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
     return (int64_t)(limit.rlim_cur < most ? limit.rlim_cur : most);
+}
+
+int64_t raft_open_files(void) { return sysconf(_SC_OPEN_MAX); }
+
+bool raft_sockets_leave_signals(void) {
+    struct sigaction action;
+    return RAFT_DARWIN || (sigaction(SIGPIPE, NULL, &action) == 0 && action.sa_handler == SIG_IGN);
 }
 
 long raft_allocated_size(void *block) {

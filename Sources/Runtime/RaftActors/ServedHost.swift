@@ -110,6 +110,7 @@ extension ServePlan {
             plan.process.node.replacesOutvotedState = true
             defaults(&options, &plan.process.node)
             plan.process.adopt(options)
+            plan.process.changesProcess = options.changesProcess
             (plan.host, plan.process.acceptsUnlistedHosts) = (options.configuration, options.acceptsUnlistedHosts)
             (plan.process.rejoins, plan.process.endsAfterHang) = (options.rejoins, true)
             plan.process.node.applicationVersion = version

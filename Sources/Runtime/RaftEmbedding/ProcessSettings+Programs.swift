@@ -11,6 +11,7 @@ extension ProcessSettings {
         try self.init(.program, id, directory: directory, listen: listen, tls: tls, options, configure)
         (origin, self.members) = (members.origin, try members.configuration)
         (rejoins, maximumRejoinCount) = (options.rejoins, options.maximumRejoinCount)
+        changesProcess = options.changesProcess
     }
 
     init(
@@ -20,6 +21,7 @@ extension ProcessSettings {
         try self.init(.host, id, directory: directory, listen: listen, tls: tls, options, configure)
         (origin, self.hosts, acceptsUnlistedHosts) = (.join, hosts, options.acceptsUnlistedHosts)
         rejoins = options.rejoins
+        changesProcess = options.changesProcess
     }
 
     /// Takes the cluster's name from the certificate, and applies the environment and then a program's changes.

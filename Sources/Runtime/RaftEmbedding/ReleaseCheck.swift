@@ -16,8 +16,9 @@ struct ReleaseCheck: Sendable {
         of _: Node.Type, initial: Node.Replicated?, _ settings: ProcessSettings,
         warn: @escaping @Sendable (String) -> Void
     ) {
-        outline = Node.outline(
-            initial: initial, version: settings.node.applicationVersion, build: settings.system.build)
+        outline = ReleaseOutline.$mayFork.withValue(settings.changesProcess) {
+            Node.outline(initial: initial, version: settings.node.applicationVersion, build: settings.system.build)
+        }
         self.settings = settings
         self.warn = warn
         do { earlier = try settings.releaseFile.read() } catch {
@@ -45,7 +46,9 @@ struct ReleaseCheck: Sendable {
         on replicas: [StoredReplica<Machine>], hasData: Bool, beside hosts: [NodeID: [UInt8]] = [:], logger: Logger?
     ) throws(RaftError) {
         // First, because it runs no entry, and names a mistake most exactly.
-        try compareOutlines(hasData: hasData, hosts: hosts)
+        try ReleaseOutline.$mayFork.withValue(settings.changesProcess) {
+            Result { () throws(RaftError) in try compareOutlines(hasData: hasData, hosts: hosts) }
+        }.get()
         for replica in replicas where replica.needsTrial {
             do throws(RaftError) {
                 // Each replica's start makes this replay, which is early enough for a single node. On a host, other groups

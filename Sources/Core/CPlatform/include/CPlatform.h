@@ -117,6 +117,10 @@ int raft_remove(const char *path);
 /// Raises this process's limit of open files to its hard limit, and returns the new limit; -1 if the system does not
 /// report it.
 int64_t raft_raise_open_files(void);
+/// The present limit of open files; -1 if it is not known.
+int64_t raft_open_files(void);
+/// Whether SwiftNIO's first socket leaves the dispositions of signals as they are. On Linux it ignores SIGPIPE.
+bool raft_sockets_leave_signals(void);
 
 /// Writes an identifier of the mounted file system that contains `path`. It differs from those of all other mounts
 /// since the machine started, including earlier mounts of the same file system. Returns 0, or -1 if the system provides

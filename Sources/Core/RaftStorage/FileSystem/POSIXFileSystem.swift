@@ -10,10 +10,11 @@ public struct POSIXFileSystem: FileSystem {
 
     public var processID: Int { Int(getpid()) }
 
-    /// Raises this process's limit of open files to its hard limit, and returns that limit; nil when the system does
-    /// not report it.
-    package static func raiseOpenFileLimit() -> Int? {
-        let count = raft_raise_open_files()
+    /// This process's limit of open files; nil when the system does not report it.
+    ///
+    /// - Parameter raising: whether to raise it to the hard limit first.
+    package static func openFileLimit(raising: Bool) -> Int? {
+        let count = raising ? raft_raise_open_files() : raft_open_files()
         return count > 0 ? Int(count) : nil
     }
 

@@ -26,7 +26,7 @@ final class DecoderProbe: Decoder {
 
     /// - Parameter caseKey: the key of a case of an enum, to learn the request for the values of that case.
     static func firstRequest(of type: Any.Type, inCase caseKey: String? = nil) -> FirstRequest {
-        guard let type = type as? any Decodable.Type else { return .unknown }
+        guard ReleaseOutline.mayFork, let type = type as? any Decodable.Type else { return .unknown }
         let question = Question(type: ObjectIdentifier(type), caseKey: caseKey)
         if let request = finished.withLock({ $0[question] }) { return request }
         let probe = DecoderProbe(type, caseKey: caseKey)

@@ -30,6 +30,8 @@ package struct ReleaseOutline: @unchecked Sendable {
         package var isDecisive = true
     }
 
+    /// If false, no decoder is examined, so the types of the program stay unchecked.
+    @TaskLocal package static var mayFork = true
     private static let maximumStateBytes = 64 << 10
 
     private var record: Record

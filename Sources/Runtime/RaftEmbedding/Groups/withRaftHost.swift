@@ -20,6 +20,9 @@ public struct HostOptions: Sendable {
     public var rejoins = false
     /// Limits for connections and messages.
     public var limits = TransportLimits()
+    /// Whether the library may handle signals, raise the limit of open files and fork at a start. Without that, traps are not held and
+    /// stored types are not compared, and the program must ignore SIGPIPE itself: see docs/reference/platforms.md.
+    public var changesProcess = true
 
     public init() {}
 }

@@ -19,6 +19,9 @@ public struct NodeOptions<Machine: StateMachine>: Sendable {
     public var rejoins = false
     /// How often the node may rejoin within a day, at least 1. Further damage stops it, because its disk is probably failing.
     public var maximumRejoinCount = 3
+    /// Whether the library may handle signals, raise the limit of open files and fork at a start. Without that, traps are not held and
+    /// stored types are not compared, and the program must ignore SIGPIPE itself: see docs/reference/platforms.md.
+    public var changesProcess = true
 
     public init() {}
 }

@@ -20,8 +20,8 @@ enum ConnectionBudget {
         return fitting
     }
 
-    static func fitToProcess(_ wanted: TransportLimits, _ logger: Logger) -> TransportLimits {
-        guard let openFiles = POSIXFileSystem.raiseOpenFileLimit() else { return wanted }
+    static func fitToProcess(_ wanted: TransportLimits, mayRaise: Bool, _ logger: Logger) -> TransportLimits {
+        guard let openFiles = POSIXFileSystem.openFileLimit(raising: mayRaise) else { return wanted }
         let limits = fit(wanted, into: openFiles)
         if limits.maximumConnections < wanted.maximumConnections {
             logger.warning(

@@ -6,15 +6,16 @@ extension ProcessMarks {
     /// Maps the file `applying` of a locked data directory. A store into the mapping costs no system call, and the kernel
     /// keeps it when the process dies.
     ///
+    /// - Parameter mayHandleFaults: whether it may handle SIGBUS, without which it maps nothing.
     /// - Returns: nil if the file cannot be written. The node must start on a full disk, too.
-    static func open(in directory: String, build: String) -> ProcessMarks? {
+    static func open(in directory: String, build: String, mayHandleFaults: Bool = true) -> ProcessMarks? {
         let path = directory + "/applying"
         let file = RaftPlatform.open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         defer { if file >= 0 { close(file) } }
         var bytes = [UInt8](repeating: 0, count: byteCount)
         _ = pread(file, &bytes, byteCount, 0)
         // Writing gives the whole file its room on the disk.
-        guard pwrite(file, bytes, byteCount, 0) == byteCount,
+        guard mayHandleFaults, pwrite(file, bytes, byteCount, 0) == byteCount,
             let memory = mmap(nil, byteCount, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0), memory != MAP_FAILED
         else {
             // This run will be missing from it.

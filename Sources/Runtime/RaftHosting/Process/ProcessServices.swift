@@ -52,12 +52,13 @@ extension ProcessServices {
         }
         let build = "\(settings.system.build) \(configuration.applicationVersion)"
         let marks = openMarks(build: build)
+        let prepareThread = settings.changesProcess ? listenForTraps() : { @Sendable in }
         marks?.logSuspects(hasGroups: hasGroups, to: logger)
         onClose { marks?.scopes.explainEnd() }
         let ledger = TrapLedger(
             traps, build: build, applied: marks?.applied, scopes: marks?.scopes,
             lastEnd: marks?.lastEnd ?? ProcessEnd(),
-            seed: settings.system.randomNumber(), prepareThread: listenForTraps(),
+            seed: settings.system.randomNumber(), prepareThread: prepareThread,
             save: { (try? file.write($0)) != nil })
         configuration.environment.applyMarks = marks?.applying
         configuration.environment.traps = ledger

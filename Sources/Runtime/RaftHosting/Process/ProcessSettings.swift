@@ -1,6 +1,7 @@
 package import Logging
 internal import NIOCore
 package import Raft
+internal import RaftPlatform
 package import RaftStorage
 package import RaftTransport
 
@@ -35,6 +36,8 @@ package struct ProcessSettings: Sendable {
     package var effectTimeout = Duration.seconds(60)
     /// Whether the process is ours to end if a query does not return.
     package var endsAfterHang = false
+    /// Whether it may do what affects the whole process, such as handling signals.
+    package var changesProcess = true
 
     package var metrics: String?
     package var health: String?
@@ -72,6 +75,12 @@ package struct ProcessSettings: Sendable {
 
     /// Checks the generation, and then lets `prepare` look at the directory before it is opened.
     package func beginStart(_ prepare: (inout NodeStart) throws(RaftError) -> Void) throws(RaftError) -> NodeStart {
+        guard changesProcess || raft_sockets_leave_signals() else {
+            throw RaftError(
+                .invalidConfiguration,
+                "changesProcess is false, but SwiftNIO would make this process ignore SIGPIPE; call signal(SIGPIPE, SIG_IGN) first"
+            )
+        }
         try GenerationGuard(self).checkStart()
         var start = NodeStart(node, in: directory, kind == .host ? .join : origin, members: members, by: kind)
         try prepare(&start)

@@ -12,7 +12,9 @@ extension SharedServices: ProcessServices {
         { [exchange = revocations.exchange] in exchange.olderMembers }
     }
 
-    package func openMarks(build: String) -> ProcessMarks? { ProcessMarks.open(in: directory.path, build: build) }
+    package func openMarks(build: String) -> ProcessMarks? {
+        ProcessMarks.open(in: directory.path, build: build, mayHandleFaults: settings.changesProcess)
+    }
     package func carry(_ holds: HoldExchange) { revocations.exchange.carry(holds) }
     package func endProcess(after delay: Duration) { loop.after(delay, Block { _exit(1) }) }
 

@@ -78,7 +78,8 @@ package final class SharedServices: Sendable {
             try settings.check(addresses: addresses, areGiven: true, logger)
         }
         let limits = ContainerMemory.fit(
-            ConnectionBudget.fitToProcess(settings.limits, logger), into: ContainerMemory.limit())
+            ConnectionBudget.fitToProcess(settings.limits, mayRaise: settings.changesProcess, logger),
+            into: ContainerMemory.limit())
         let resources = ProcessResources(clientLoopCount: settings.kind == .host ? settings.threads.clientLoopCount : 0)
         let loop = NIOLoop(resources.loops.node)
         preparation = resources.thread(named: "raft-files")
