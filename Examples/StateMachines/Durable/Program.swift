@@ -10,6 +10,7 @@ struct Program {
             return print("usage: \(CommandLine.arguments[0]) NUMBER ADDRESS-OF-1 ADDRESS-OF-2 ADDRESS-OF-3")
         }
         let logger = Logger(label: "votes")
+        let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
 
         try await withRaftNode(
             id: NodeID(UInt64(number)), directory: "votes-\(number)", machine: Votes(), listen: arguments[number],
@@ -19,27 +20,13 @@ struct Program {
             // The node stops when this closure returns or throws.
             while true {
                 do {
-                    let votes = try await vote(for: "ann", at: node)
+                    let votes = try await node.propose(.init(name: "ann"), options: options)
                     logger.info("ann has \(votes) votes")
                 } catch {
                     logger.warning("no answer: \(error)")
                 }
                 try await Task.sleep(for: .seconds(1))
             }
-        }
-    }
-
-    /// Votes once, and returns how many votes the name has then. Waits while the nodes have no leader.
-    static func vote(for name: String, at node: RaftNode<Votes>) async throws -> Int {
-        while true {
-            do {
-                return try await node.propose(
-                    .init(name: name), options: .init(timeout: .seconds(5), forwarding: .toLeader()))
-            } catch {
-                guard error.code == .notLeader else { throw error }
-            }
-            // Nothing happened, so it is safe to try again.
-            try await Task.sleep(for: .milliseconds(200))
         }
     }
 }

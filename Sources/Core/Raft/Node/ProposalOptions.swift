@@ -20,6 +20,9 @@ public struct ProposalOptions: Sendable {
     /// Unless it is set, a ``RaftNode`` does not forward, and the node of an application does.
     public var forwarding: Forwarding { didSet { isForwardingChosen = true } }
     package private(set) var isForwardingChosen = true
+    /// With forwarding: whether the call waits for a leader, within its timeout, instead of failing with
+    /// ``RaftError/Code/notLeader``. Only attempts that have had no effect are repeated.
+    public var waitsForLeader = false
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.
     public var trace: TraceContext?
@@ -37,6 +40,13 @@ public struct ProposalOptions: Sendable {
         self.term = term
         self.session = session
         self.forwarding = forwarding
+    }
+
+    /// The same with ``waitsForLeader``.
+    public init(timeout: Duration? = nil, session: SessionRequest? = nil, forwarding: Forwarding, waitsForLeader: Bool)
+    {
+        self.init(timeout: timeout, session: session, forwarding: forwarding)
+        self.waitsForLeader = waitsForLeader
     }
 }
 

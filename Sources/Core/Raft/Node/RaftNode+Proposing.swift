@@ -92,6 +92,7 @@ extension RaftNode {
     private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
         let payload: [UInt8]
         do { payload = try encode(command, options) } catch { return call.fail(error) }
+        if options.waitsForLeader, options.isForwarded { return postUntilAccepted(payload, options, call) }
         post(payload: payload, options, call)
     }
 
