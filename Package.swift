@@ -199,6 +199,7 @@ let examples = [
     runtimeExample("StateMachines/Durable"),
     runtimeExample("StateMachines/Upgrade"),
     example("StateMachines/InMemory", ["Raft"]),
+    example("StateMachines/OwnTransport", ["RaftCodable", "RaftTransport"]),
     example("StateMachines/Ledger", ["RaftStorage"]),
     example("StateMachines/SQLite", ["RaftStorage", "CSQLite"]),
     example("KeyValue/Discovery", ["ExamplesSupport"]),

@@ -25,6 +25,11 @@ struct ExampleProgramsTests {
         try await run("LedgerExample", shows: ["run 2: the ledger shows entry", "ann: balance(10)"])
     }
 
+    @Test("A transport of the program's own carries an election, a snapshot and the report of a divergence")
+    func ownTransport() async throws {
+        try await run("OwnTransportExample", shows: ["the total is 5", "has got a snapshot", "of node 1 differs"])
+    }
+
     @Test("The vote counter continues where it was after all three processes are killed")
     func durable() async throws {
         let directory = try TemporaryDirectory()

@@ -1,7 +1,8 @@
 /// The connections between nodes. `TLSTransport` in RaftTransport is for production, ``LocalNetwork`` connects nodes
 /// in one process, and tests use the simulator's network. A program can provide its own.
 ///
-/// A transport must deliver each request or reply completely and unchanged, or not at all. It must check the identities
+/// A transport must deliver each request or reply completely and unchanged, or not at all. Some of their
+/// fields are not public, so send the `protobuf` that RaftTransport gives each message. It must check the identities
 /// of both nodes, so that ``PeerRequest/sender`` can be trusted. It need not send anything again: Raft tolerates loss,
 /// delay, duplicates and reordering.
 ///

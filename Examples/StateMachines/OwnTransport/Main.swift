@@ -1,0 +1,53 @@
+import Raft
+import RaftCodable
+
+struct Counter: StateMachine, Codable {
+    struct Add: ReplicatedCommand, Codable { var amount: Int }
+    private enum CodingKeys: CodingKey { case total }
+
+    var total = 0
+    /// A bug on one node, which the others notice.
+    var dropsNegatives = false
+
+    mutating func apply(_ add: Add, at id: LogID) -> Int {
+        total += dropsNegatives ? max(add.amount, 0) : add.amount
+        return total
+    }
+}
+
+@main
+struct Example {
+    static func main() async throws {
+        let transports = [TCPTransport(), TCPTransport(), TCPTransport()]
+        var voters: [ClusterConfiguration.Member] = []
+        for (id, transport) in zip([1, 2, 3] as [NodeID], transports) {
+            voters.append(.init(id: id, address: try await transport.listen()))
+        }
+        let members = try ClusterConfiguration(voters: voters)
+        let nodes = try zip(members.voters, transports).map { id, transport in
+            var configuration = Configuration(id: id)
+            configuration.electionTimeout = .seconds(2) ... .seconds(4)
+            configuration.retainedEntryCount = 0
+            return try RaftNode(
+                configuration: configuration, machine: Counter(dropsNegatives: id == 1), store: MemoryLogStore(),
+                transport: transport, loops: .threads(), bootstrap: members, snapshots: MemorySnapshotStore())
+        }
+        let patience = Duration.seconds(60)
+        let options = ProposalOptions(timeout: patience, forwarding: .toLeader(), waitsForLeader: true)
+
+        for node in nodes[..<2] { try await node.start() }
+        print("after an election, the total is", try await nodes[0].propose(.init(amount: 5), options: options))
+
+        for node in nodes[..<2] { _ = try await node.triggerSnapshot() }
+        try await nodes[2].start()
+        try await nodes[2].until(within: patience) { $0.snapshot != nil }
+        print("node 3 has got a snapshot")
+
+        _ = try await nodes[2].propose(.init(amount: -1), options: options)
+        while !nodes.contains(where: { $0.status.differingMembers == [1] }) {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        print("the state of node 1 differs")
+        for node in nodes { await node.stop() }
+    }
+}
