@@ -12,7 +12,9 @@ struct StoredProperty<Root> {
     private let offset: Int
 
     static var all: [StoredProperty] {
-        TypeField.all(of: Root.self).enumerated().filter(\.element.isVariable).map { index, field in
+        // A state machine can be restored without a node.
+        guard CompilerCheck.refusal == nil else { return [] }
+        return TypeField.all(of: Root.self).enumerated().filter(\.element.isVariable).map { index, field in
             StoredProperty(
                 name: field.name, type: field.type, isStrong: field.isStrong,
                 offset: TypeField.offset(ofProperty: index, in: Root.self))
@@ -44,7 +46,7 @@ struct StoredProperty<Root> {
                 UnsafeRawBufferPointer(start: b, count: size))
         }
         if let type = type as? any Equatable.Type { return areEqual(type) }
-        return _openExistential(type, do: areIdentical)
+        return areIdentical(type)
     }
 
     /// Returns a function that sets the property to the value that it has in `source` now.
@@ -54,7 +56,7 @@ struct StoredProperty<Root> {
             let value = withAddress(in: &source) { $0.load(as: Value.self) }
             return { root in withAddress(in: &root) { $0.assumingMemoryBound(to: Value.self).pointee = value } }
         }
-        return _openExistential(type, do: make)
+        return make(type)
     }
 }
 

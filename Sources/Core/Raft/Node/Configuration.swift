@@ -49,7 +49,7 @@ public struct Configuration: Sendable {
     /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
     /// many tasks, but relies on details of Swift's runtime. So it is on by default only with compilers that were tested,
     /// on Linux. Otherwise each task waits with an ordinary continuation.
-    public var usesFastPath = isFastPathTested
+    public var usesFastPath = isCompilerTested
     var versions: SupportedVersions {
         SupportedVersions(cluster: environment.supportedVersion, application: applicationVersion)
     }
@@ -178,6 +178,7 @@ public struct Configuration: Sendable {
     /// - Throws: ``RaftError/Code/invalidConfiguration``, naming the setting and its value.
     public func validate() throws(RaftError) {
         func refuse(_ message: String) -> RaftError { RaftError(.invalidConfiguration, message) }
+        if let refusal = CompilerCheck.refusal { throw refuse(refusal) }
         guard id.rawValue > 0 else { throw refuse("node id 0; ids begin at 1") }
         guard !cluster.isEmpty, cluster.utf8.count <= 255 else {
             throw refuse("cluster name \"\(cluster)\" is empty or longer than 255 bytes")

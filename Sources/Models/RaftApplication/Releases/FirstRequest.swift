@@ -18,7 +18,7 @@ enum FirstRequest: Equatable, Sendable {
     case unknown
 
     init<Key: CodingKey>(keyedBy type: Key.Type) {
-        self = .keys(Keys(typeName: _typeName(type), cases: EnumCase.all(ofKeys: type)))
+        self = .keys(Keys(typeName: String(reflecting: type), cases: EnumCase.all(ofKeys: type)))
     }
 
     static func == (a: Self, b: Self) -> Bool { a.words == b.words }
@@ -31,7 +31,7 @@ enum FirstRequest: Equatable, Sendable {
             [keys.cases == nil ? "any keys" : "keys", keys.typeName]
                 + (keys.cases ?? []).flatMap { [$0.name, $0.stored] }
         case .list: ["list"]
-        case .value(let type): ["value", _typeName(type), _mangledTypeName(type) ?? ""]
+        case .value(let type): ["value", String(reflecting: type), _mangledTypeName(type) ?? ""]
         case .whetherNil: ["nil"]
         case .unknown: []
         }
@@ -49,7 +49,7 @@ enum FirstRequest: Equatable, Sendable {
             self = .keys(Keys(typeName: words[1], cases: cases))
         case ("list", _): self = .list
         case ("value", 3):
-            let type = likelyTypes.first { _typeName($0) == words[1] } ?? _typeByName(words[2])
+            let type = likelyTypes.first { String(reflecting: $0) == words[1] } ?? _typeByName(words[2])
             self = type.map { .value($0) } ?? .unknown
         case ("nil", _): self = .whetherNil
         default: self = .unknown

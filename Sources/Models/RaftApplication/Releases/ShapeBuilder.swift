@@ -80,7 +80,7 @@ struct ShapeBuilder {
 
     /// The properties of these types are private, and differ between systems.
     static func isOfLibrary(_ type: Any.Type) -> Bool {
-        let module = _typeName(type).prefix { $0 != "." }
+        let module = String(reflecting: type).prefix { $0 != "." }
         return ["Swift", "Foundation", "FoundationEssentials", "FoundationInternationalization", "__C"].contains(module)
     }
 

@@ -1,5 +1,6 @@
 /// Makes a change in many groups, a few at a time. One group that fails does not hold up the others.
 enum EachGroup {
+    /// Not a tuple, which Swift 6.3 miscompiles here: see docs/internals/swift-interfaces.md.
     private struct Outcome {
         let name: String
         let text: String
@@ -10,8 +11,7 @@ enum EachGroup {
 
     /// Prints the progress on standard error, and returns the errors.
     ///
-    /// - Parameter change: gets the position of a name, and returns what it has done. It is neither generic nor has a typed
-    ///   error, because with both the program that Swift 6.3 optimizes crashes.
+    /// - Parameter change: gets the position of a name, and returns what it has done.
     static func run(_ names: [String], _ change: @escaping @Sendable @concurrent (Int) async throws -> String) async
         -> [RaftClientError]
     {

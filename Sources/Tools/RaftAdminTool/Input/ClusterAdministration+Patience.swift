@@ -24,22 +24,26 @@ extension ClusterAdministration {
     ) async -> [(endpoint: String, result: Result<Value, RaftClientError>)] {
         let end = clock.now + (budget?.remaining ?? .zero)
         while true {
-            let results = await withTaskGroup(of: (Int, Result<Value, RaftClientError>).self) { group in
+            let results = await withTaskGroup(of: NumberedAnswer<Value>.self) { group in
                 for (position, endpoint) in endpoints.enumerated() {
                     group.addTask {
-                        do { return (position, .success(try await ask(endpoint))) } catch {
-                            return (position, .failure(error as? RaftClientError ?? .init(.cancelled, "\(error)")))
+                        do {
+                            return NumberedAnswer(position: position, result: .success(try await ask(endpoint)))
+                        } catch {
+                            return NumberedAnswer(
+                                position: position,
+                                result: .failure(error as? RaftClientError ?? .init(.cancelled, "\(error)")))
                         }
                     }
                 }
-                var results: [(Int, Result<Value, RaftClientError>)] = []
+                var results: [NumberedAnswer<Value>] = []
                 for await result in group { results.append(result) }
-                return results.sorted { $0.0 < $1.0 }
+                return results.sorted { $0.position < $1.position }
             }
-            if retries, results.allSatisfy({ $0.1.failure?.code == .unavailable }), await pause(before: end) {
+            if retries, results.allSatisfy({ $0.result.failure?.code == .unavailable }), await pause(before: end) {
                 continue
             }
-            return results.map { (endpoints[$0.0], $0.1) }
+            return results.map { (endpoints[$0.position], $0.result) }
         }
     }
 
@@ -60,4 +64,10 @@ extension ClusterAdministration {
         guard end - clock.now > .milliseconds(400) else { return false }
         return (try? await clock.pause(.milliseconds(200))) != nil
     }
+}
+
+/// Not a tuple, which Swift 6.3 can miscompile as the result of a child task: see docs/internals/swift-interfaces.md.
+private struct NumberedAnswer<Value: Sendable> {
+    let position: Int
+    let result: Result<Value, RaftClientError>
 }

@@ -38,7 +38,9 @@ package struct TypeField {
     package var isStrong = true
 
     /// The position in bytes of a stored property, by its index in ``all(of:)``.
-    package static func offset(ofProperty index: Int, in type: Any.Type) -> Int { propertyOffset(type, index: index) }
+    package static func offset(ofProperty index: Int, in type: Any.Type) -> Int {
+        propertyOffset(type, index: index)
+    }
 
     package static func all(of type: Any.Type) -> [TypeField] {
         switch Kind(of: type) {

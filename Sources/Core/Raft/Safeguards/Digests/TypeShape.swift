@@ -79,7 +79,7 @@ package final class TypeShape: Sendable {
         func element<Elements: Sequence>(_: Elements.Type) -> Any.Type { Elements.Element.self }
         guard TypeField.Kind(of: type) == .structure else { return TypeField.all(of: type) }
         if type == String.self || type == Character.self { return [] }
-        let module = _typeName(type).prefix { $0 != "." }
+        let module = String(reflecting: type).prefix { $0 != "." }
         if module == "Swift" || valueModules.contains(module), let sequence = type as? any Sequence.Type {
             return [TypeField(name: "", type: element(sequence))]
         }
@@ -97,7 +97,7 @@ package final class TypeShape: Sendable {
         }
         // A case without a value has the type `Void`.
         if type == Void.self || type == Bool.self || type == String.self || type is any Numeric.Type { return true }
-        let name = _typeName(type).split(separator: ".")
+        let name = String(reflecting: type).split(separator: ".")
         return name.count == 2 && valueModules.contains(name[0]) && ["Date", "UUID"].contains(name[1])
     }
 

@@ -19,6 +19,12 @@ public final class Locked<Value>: @unchecked Sendable {
     /// - Parameter value: The initial value.
     public init(_ value: sending Value) {
         self.value = value
+        if !isCompilerTested {
+            // Locks exist before any node can refuse to start.
+            let assumed = mutex
+            precondition(
+                withUnsafeMutablePointer(to: &storage) { $0 == assumed }, CompilerCheck.text("the layout of objects"))
+        }
         raft_mutex_init(mutex)
     }
 

@@ -138,7 +138,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
             contents.unlock()
             return (refusal, false)
         }
-        if let group = contents.value.lastGroup, group._withUnsafeGuaranteedRef(join) {
+        if let group = contents.value.lastGroup, group.withObject(join) {
             if contents.value.heldBackCount > 0 {
                 contents.value.heldBackCount += count
             } else {

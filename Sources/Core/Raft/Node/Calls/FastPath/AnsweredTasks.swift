@@ -205,7 +205,7 @@ final class AnsweredTasks: Sendable {
     private func prefetch() {
         guard state.value.waiting.count > 256 else { return }
         if case .call(let call) = state.value.waiting[1] { raft_prefetch(call.toOpaque(), 128) }
-        if case .call(let call) = state.value.waiting[0] { call._withUnsafeGuaranteedRef { $0.prefetchTask() } }
+        if case .call(let call) = state.value.waiting[0] { call.withObject { $0.prefetchTask() } }
     }
 
     /// Waits for a task for a moment without sleeping. Called with the lock held, which it releases meanwhile.
