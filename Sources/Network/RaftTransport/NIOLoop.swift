@@ -59,7 +59,7 @@ public final class NIOLoop: Loop, @unchecked Sendable {
     }
 
     public func after(_ delay: Duration, _ unit: any Activated) {
-        let due = now + delay
+        let due = now + delay.bounded
         let wait = TimeAmount(min(max(delay, .zero), Self.longestWait))
         eventLoop.setTimer(in: wait) { [self] in wake(unit, due: due) }
     }

@@ -18,7 +18,7 @@ public struct ClusterTiming: Hashable, Sendable {
         guard heartbeatInterval > .zero, electionTimeout.upperBound <= .seconds(3600) else {
             return "heartbeat \(heartbeatInterval), election timeout \(electionTimeout)"
         }
-        guard electionTimeout.lowerBound > heartbeatInterval * 2 else {
+        guard electionTimeout.lowerBound > heartbeatInterval.bounded * 2 else {
             return "election timeout \(electionTimeout.lowerBound) is not above 2 × heartbeat \(heartbeatInterval)"
         }
         return electionTimeout.upperBound > electionTimeout.lowerBound

@@ -173,6 +173,25 @@ public struct Configuration: Sendable {
         self.cluster = cluster
     }
 
+    /// These settings, with the values that mean "no limit" lowered so that sums and multiples of them cannot overflow.
+    ///
+    /// Validate the settings first, because two different times may become equal here.
+    var bounded: Configuration {
+        var settings = self
+        settings.electionTimeout = electionTimeout.lowerBound.bounded...electionTimeout.upperBound.bounded
+        settings.heartbeatInterval = heartbeatInterval.bounded
+        // Assigning the timers has marked them as the operator's choice.
+        settings.environment.hasOwnTiming = environment.hasOwnTiming
+        settings.steadyInterval = steadyInterval.bounded
+        settings.preferenceInterval = preferenceInterval.bounded
+        settings.minimumBackoff = minimumBackoff.bounded
+        settings.maximumBackoff = maximumBackoff.bounded
+        settings.sessionTimeout = sessionTimeout.bounded
+        settings.maximumApplyBytes = min(maximumApplyBytes, 1 << 40)
+        settings.maximumInflightSnapshotPieces = min(maximumInflightSnapshotPieces, 1 << 30)
+        return settings
+    }
+
     /// Checks that the settings can work together.
     ///
     /// - Throws: ``RaftError/Code/invalidConfiguration``, naming the setting and its value.
@@ -188,7 +207,7 @@ public struct Configuration: Sendable {
             throw refuse("addresses: node \(node) has an address of \(address.utf8.count) bytes; 1 to 1024 are allowed")
         }
         guard heartbeatInterval > .zero else { throw refuse("heartbeat \(heartbeatInterval) is not above zero") }
-        guard electionTimeout.lowerBound > heartbeatInterval * 2 else {
+        guard electionTimeout.lowerBound > heartbeatInterval.bounded * 2 else {
             throw refuse(
                 "election timeout \(electionTimeout.lowerBound) is not above 2 × heartbeat \(heartbeatInterval); raise electionTimeout or lower heartbeatInterval"
             )

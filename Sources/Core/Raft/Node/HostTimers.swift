@@ -13,7 +13,7 @@ package struct HostTimers: Sendable {
     package private(set) var percentage = 100
 
     package init(_ settings: Configuration) {
-        configured = settings.timing(recorded: nil)
+        configured = settings.bounded.timing(recorded: nil)
         bounds = settings.derivesTiming ? settings.timingBounds : nil
     }
 

@@ -62,6 +62,8 @@ extension RaftNode {
 
     private func forward(_ call: BatchCall<Machine.Output>, _ options: ProposalOptions) -> ForwardCall? {
         guard case .toLeader(let caller) = options.forwarding else { return nil }
-        return ForwardCall(caller, deadline: options.timeout.map { loop.now + $0 }) { try call.succeed(forwarded: $0) }
+        return ForwardCall(caller, deadline: options.timeout.map { loop.now + $0.bounded }) {
+            try call.succeed(forwarded: $0)
+        }
     }
 }

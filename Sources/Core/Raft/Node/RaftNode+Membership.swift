@@ -239,7 +239,8 @@ extension RaftNode {
             _ call: PendingCompletion
         ) {
             let order = PendingMembershipChange(
-                request: request, isBlocking: isBlocking, ifUnchangedSince: seen, isForced: isForced, timeout: timeout,
+                request: request, isBlocking: isBlocking, ifUnchangedSince: seen, isForced: isForced,
+                timeout: timeout?.bounded,
                 call: call)
             node.offer(.changeMembership(order), call)
         }

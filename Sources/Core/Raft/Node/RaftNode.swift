@@ -66,6 +66,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         configuration.environment.dataForm =
             configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         try configuration.validate()
+        configuration = configuration.bounded
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)
         }

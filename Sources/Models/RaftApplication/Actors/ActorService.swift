@@ -38,7 +38,7 @@ extension ActorService {
     public static var version: UInt32 { 0 }
     public static var keyLifetime: Duration { .seconds(24 * 3600) }
 
-    static var keySeconds: UInt32 { max(UInt32(clamping: keyLifetime.components.seconds), 1) }
+    static var keySeconds: UInt32 { max(UInt32(clamping: keyLifetime.clampedSeconds), 1) }
 
     /// - Throws: what is wrong with the declarations.
     package static func validate() throws(RaftError) {

@@ -22,7 +22,9 @@ public struct LeaderTime: InstantProtocol, Codable, CustomStringConvertible {
     public static func + (time: LeaderTime, duration: Swift.Duration) -> LeaderTime { time.advanced(by: duration) }
 
     /// Returns the moment that is `duration` earlier.
-    public static func - (time: LeaderTime, duration: Swift.Duration) -> LeaderTime { time + (.zero - duration) }
+    public static func - (time: LeaderTime, duration: Swift.Duration) -> LeaderTime {
+        LeaderTime(nanoseconds: Int64(clamping: Int128(time.nanoseconds) - duration.attoseconds / 1_000_000_000))
+    }
 
     /// Makes a moment later.
     public static func += (time: inout LeaderTime, duration: Swift.Duration) { time = time + duration }

@@ -153,6 +153,6 @@ extension CopyStatus: MappedMessage {
 extension Duration {
     /// The duration in whole milliseconds; 0 if it is negative.
     package var milliseconds: UInt64 {
-        UInt64(clamping: components.seconds) * 1000 + UInt64(clamping: components.attoseconds / 1_000_000_000_000_000)
+        UInt64(clamping: attoseconds / 1_000_000_000_000_000)
     }
 }

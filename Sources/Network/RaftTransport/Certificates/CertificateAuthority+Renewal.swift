@@ -96,7 +96,7 @@ extension CertificateAuthority {
         let own = lists.filter { $0.isSigned(by: certificate) }.sorted { $0.number > $1.number }
         let list = try RevocationList.make(
             by: certificate, key, old: own.first, adding: leaves,
-            serials: serials + own.dropFirst().flatMap(\.finalSerials), validity: validity.components.seconds)
+            serials: serials + own.dropFirst().flatMap(\.finalSerials), validity: validity.clampedSeconds)
         lists.removeAll { $0.isSigned(by: certificate) }
         lists.append(list)
         var text = ""

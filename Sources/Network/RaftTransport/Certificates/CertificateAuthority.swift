@@ -17,7 +17,7 @@ public final class CertificateAuthority: Sendable {
     public init(name: String, validity: Duration = .seconds(10 * 365 * 86_400)) throws(RaftError) {
         let key = try PrivateKey()
         let builder = try CertificateBuilder(
-            name: name, key: key, notBefore: -CertificateBuilder.leeway, notAfter: validity.components.seconds)
+            name: name, key: key, notBefore: -CertificateBuilder.leeway, notAfter: validity.clampedSeconds)
         try builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0", issuer: nil)
         try builder.add(NID_key_usage, "critical,keyCertSign,cRLSign", issuer: nil)
         try builder.add(NID_subject_key_identifier, "hash", issuer: nil)
@@ -73,7 +73,7 @@ public final class CertificateAuthority: Sendable {
             name: String("\(principal.certificateRole) \(principal.name)".prefix(64)),
             field: principal.role == .peer ? "CN" : "OU", uris: [principal.uri], hosts: hosts,
             usage: principal.role == .peer ? "serverAuth,clientAuth" : "clientAuth",
-            notBefore: -CertificateBuilder.leeway, notAfter: validity.components.seconds)
+            notBefore: -CertificateBuilder.leeway, notAfter: validity.clampedSeconds)
     }
 
     /// Issues any kind of leaf certificate, including invalid ones for tests. Times are in seconds from now.

@@ -43,9 +43,8 @@ extension PeerCodec {
     /// Rounds up, so that a short remaining time does not become zero.
     private static func milliseconds(_ timeout: Duration) -> UInt64 {
         guard timeout > .zero else { return 0 }
-        let (seconds, attoseconds) = timeout.components
-        let (whole, isAbove) = UInt64(seconds).multipliedReportingOverflow(by: 1000)
-        guard !isAbove else { return maximumMilliseconds }
+        let (seconds, attoseconds) = timeout.bounded.components
+        let whole = UInt64(seconds) * 1000
         return min(whole + UInt64((attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000), maximumMilliseconds)
     }
 

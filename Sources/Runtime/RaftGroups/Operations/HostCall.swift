@@ -38,7 +38,7 @@ extension HostContext {
         }
         loop.post(
             Block { [loop] in
-                loop.after(max(timeout, .zero), expiry)
+                loop.after(timeout.bounded, expiry)
                 attempt()
             })
     }

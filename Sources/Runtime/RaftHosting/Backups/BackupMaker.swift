@@ -34,7 +34,7 @@ final class BackupMaker: Sendable {
     /// After this time without progress, the work counts as failed, and another member gets the turn.
     private static let maximumPause = Duration.seconds(1800)
     /// How long this member does not ask for the turn after a failure.
-    private var failurePause: Duration { min(settings.interval, max(settings.interval / 12, .seconds(60))) }
+    private var failurePause: Duration { min(settings.interval, max(settings.interval / 12, .seconds(60))).bounded }
     /// The interval at which ``check()`` must be called.
     var interval: Duration { BackupTurnRules.pause(settings.interval) }
 

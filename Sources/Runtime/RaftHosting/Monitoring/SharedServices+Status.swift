@@ -58,7 +58,7 @@ extension SharedServices {
 
 extension BackupSettings {
     fileprivate var summary: String {
-        "\(maximumCount) kept, one every \(interval.components.seconds) s" + (encrypt == nil ? "" : ", encrypted")
+        "\(maximumCount) kept, one every \(interval.clampedSeconds) s" + (encrypt == nil ? "" : ", encrypted")
             + (upload == nil ? "" : ", uploaded")
     }
 }

@@ -191,7 +191,8 @@ public final class TestCluster<Machine: StateMachine> {
 
     /// Moves the wall clocks at once, and runs for two seconds, in which the timers fire that have become due.
     public func skipTime(by duration: Duration) throws {
-        guest.skipped += duration
+        // The sum of two durations can overflow, but a time stops at the end of its range.
+        guest.skipped = (LeaderTime(sinceEpoch: guest.skipped) + duration).sinceEpoch
         try advance(by: .seconds(2))
     }
 
@@ -254,7 +255,7 @@ public final class TestCluster<Machine: StateMachine> {
         for duration: Duration, command: (_ random: inout RandomSource) -> Machine.Command? = { _ in nil }
     ) throws -> [(command: Machine.Command, output: Machine.Output)] {
         let acknowledged = Locked<[(command: Machine.Command, output: Machine.Output)]>([])
-        let end = simulation.scheduler.now + duration
+        let end = simulation.scheduler.now + duration.bounded
         var nextFault = simulation.scheduler.nanoseconds + faults.pause()
         while simulation.scheduler.now < end {
             if simulation.scheduler.nanoseconds >= nextFault {

@@ -112,7 +112,7 @@ final class Deadlines: Sendable {
         outcome: RaftError.Outcome = .nothingHappened
     ) {
         guard let timeout, !call.isSettled else { return }
-        let delay = max(timeout, .zero)
+        let delay = timeout.bounded
         let now = loop.now
         let next = state.withLock { state in
             if state.count >= state.limit {

@@ -34,7 +34,8 @@ public struct RandomSource: RandomNumberGenerator, Sendable {
     /// Draws a duration from the range, in whole nanoseconds. The result depends only on the state of the source, not
     /// on the platform.
     public mutating func duration(in range: ClosedRange<Duration>) -> Duration {
-        let span = range.upperBound - range.lowerBound
+        let (width, isTooWide) = range.upperBound.attoseconds.subtractingReportingOverflow(range.lowerBound.attoseconds)
+        let span = Duration(attoseconds: isTooWide ? .max : width).bounded
         let (seconds, attoseconds) = span.components
         let nanoseconds = UInt64(clamping: seconds) &* 1_000_000_000 &+ UInt64(clamping: attoseconds / 1_000_000_000)
         guard nanoseconds > 0 else { return range.lowerBound }

@@ -100,7 +100,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         let isLate = hasEnded
         if !isLate {
             timerOrder += 1
-            timers.insert(Timer(due: Self.clock() + delay, order: timerOrder, unit: unit))
+            timers.insert(Timer(due: Self.clock() + delay.bounded, order: timerOrder, unit: unit))
         }
         let wake = isWaiting
         isWaiting = false
