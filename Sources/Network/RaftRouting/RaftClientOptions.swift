@@ -41,4 +41,15 @@ public struct RaftClientOptions: Sendable {
     /// Limits all calls together.
     package var budget: TimeBudget?
     public init() {}
+
+    /// These options, with times that are safe to add to the clock's time and to sleep for.
+    var bounded: RaftClientOptions {
+        var options = self
+        options.timeout = timeout.bounded
+        options.connectTimeout = connectTimeout.bounded
+        options.readAttemptTimeout = readAttemptTimeout.bounded
+        options.minimumPause = minimumPause.bounded
+        options.maximumPause = maximumPause.bounded
+        return options
+    }
 }

@@ -25,7 +25,7 @@ extension CallRouter {
                     timeout, decode: decode)
             }
         }
-        let total = timeout ?? options.timeout
+        let total = timeout?.bounded ?? options.timeout
         guard span == nil, total > .zero,
             let place = usualPlace(for: method, isRead: isRead, needsLeader: needsLeader, first: first, now: begun),
             let direct = place.channel.direct

@@ -31,7 +31,7 @@ extension CallRouter {
             return begin(
                 method, request, isRead: false, at: begun, bypassing: lane, timeout, completion, decode: decode)
         }
-        let timeout = timeout ?? options.timeout
+        let timeout = timeout?.bounded ?? options.timeout
         lane.add(request, begun: begun, timeout: timeout, of: self) { [self] outcome in
             switch outcome {
             case .answered(let response): completion(Self.result(ofWrite: response, decode))

@@ -30,7 +30,7 @@ public final class KeyValueClient: ClusterAdministration {
     var options: Options { router.options }
 
     /// - Parameters:
-    ///   - endpoints: the addresses of the nodes to ask first; at least one.
+    ///   - endpoints: the addresses of the nodes to ask first. Without any, calls are refused.
     ///   - tls: a certificate of role `client` for key-value calls, or of role `admin` for administrative calls such as
     ///     `status` and `changeMembership`.
     ///   - group: runs the connections. The client does not shut it down.

@@ -25,7 +25,7 @@ extension ClusterAdministration {
         _ id: NodeID, at address: String, zone: String? = nil, isWitness: Bool = false, promotedWhenReady: Bool? = nil,
         waiting: Bool = false, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
     ) async throws(RaftClientError) {
-        let deadline = clock.now + (timeout ?? router.options.timeout)
+        let deadline = clock.now + (timeout?.bounded ?? router.options.timeout)
         func timeLeft() -> Duration { max(deadline - clock.now, .milliseconds(1)) }
         let request = ConfigurationRequest.add(
             id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)

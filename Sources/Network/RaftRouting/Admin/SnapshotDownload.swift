@@ -22,7 +22,7 @@ public struct SnapshotDownload {
         self.client = client
         self.endpoint = endpoint
         self.id = id
-        self.timeout = timeout ?? client.router.options.timeout
+        self.timeout = timeout?.bounded ?? client.router.options.timeout
     }
 
     /// Reads the next piece. Returns nil at the end. A piece is empty only if the whole snapshot is.

@@ -79,7 +79,7 @@ extension CallRouter {
         take: (_ answer: [UInt8]) throws(RPCStatus) -> Void
     ) async throws(RaftClientError) {
         let isExactlyOnce = session != nil
-        let timeout = timeout ?? options.timeout
+        let timeout = timeout?.bounded ?? options.timeout
         let begun = failed?.begun ?? clock.now
         let deadline = begun + withinBudget(timeout)
         let isRepeatable = isRead || isExactlyOnce

@@ -17,7 +17,7 @@ extension CallRouter {
     }
 
     func result(of call: Lane.Call, in lane: Lane, _ timeout: Duration?) async throws(RaftClientError) -> [UInt8] {
-        let timeout = withinBudget(timeout ?? options.timeout)
+        let timeout = withinBudget(timeout?.bounded ?? options.timeout)
         switch await lane.outcome(of: call, timeout: timeout, of: self) {
         case .answered(let result): return result
         case .alone: return try await resultAlone(of: call, lane.kind, timeout)

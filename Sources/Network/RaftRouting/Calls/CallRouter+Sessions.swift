@@ -10,7 +10,7 @@ extension CallRouter {
         guard let sessions else {
             return try await call(method, encode(nil), isRead: false, trace: trace, timeout, decode: decode)
         }
-        let deadline = clock.now + (timeout ?? options.timeout)
+        let deadline = clock.now + (timeout?.bounded ?? options.timeout)
         while true {
             // The registration is shared, so its timeout must be long enough for callers with more time.
             let long = max(deadline - clock.now, options.timeout)

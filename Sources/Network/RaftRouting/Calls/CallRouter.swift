@@ -51,7 +51,7 @@ package final class CallRouter: Sendable {
         random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil,
         tls: TLSContext? = nil
     ) {
-        precondition(!endpoints.isEmpty, "a client needs at least one endpoint")
+        let options = options.bounded
         self.endpoints = endpoints
         self.options = options
         self.tls = tls
@@ -100,7 +100,7 @@ package final class CallRouter: Sendable {
         _ endpoint: String, _ method: Method, _ request: [UInt8], _ timeout: Duration?,
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
-        let timeout = withinBudget(timeout ?? options.timeout)
+        let timeout = withinBudget(timeout?.bounded ?? options.timeout)
         let deadline = clock.now + timeout
         do throws(RPCStatus) {
             let channel = try await pool.channel(to: endpoint, purpose: method.purpose, within: timeout)
@@ -127,7 +127,7 @@ package final class CallRouter: Sendable {
 
     /// The first endpoint for the next read with ``RaftClientOptions/spreadsReads``; nil without that option.
     package var nextReadEndpoint: String? {
-        guard options.spreadsReads else { return nil }
+        guard options.spreadsReads, !endpoints.isEmpty else { return nil }
         return endpoints[
             turn.withLock { turn in
                 turn = (turn + 1) % endpoints.count

@@ -60,6 +60,10 @@ package final class NodeFinder {
     /// - Throws: ``RaftClientError/Code/unavailable`` at the deadline, ``RaftClientError/Code/notAuthorized`` if no
     ///   node accepts the certificate, and ``RaftClientError/Code/cancelled``.
     package func next() async throws(RaftClientError) -> Place {
+        // One initializer of `KeyValueClient` cannot throw, so its calls report an empty list.
+        do throws(RaftError) { try CallRouter.check(endpoints: client.endpoints) } catch {
+            throw RaftClientError(.refused, error.message)
+        }
         while true {
             try noteLateRefusals()
             guard left > .zero else { throw RaftClientError(.unavailable, errors.text, reason: errors.reason) }

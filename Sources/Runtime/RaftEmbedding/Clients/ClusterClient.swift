@@ -134,7 +134,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
         _ condition: (Asked.Answer) -> Bool
     ) async throws(RaftClientError) -> Observed<Asked.Answer> where Asked.Machine == Machine {
-        let deadline = timeout.map { client.clock.now + $0 }
+        let deadline = timeout.map { client.clock.now + $0.bounded }
         var last: AskResponse?
         while true {
             let next = try await change(of: Self.request(query, consistency), after: last, until: deadline)
