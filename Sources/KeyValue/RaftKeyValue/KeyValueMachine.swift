@@ -114,10 +114,14 @@ public final class KeyValueMachine: StateMachine {
         indexRunCount: Int? = nil, library: LMDBLibrary = .loaded, verifySource: (String) throws -> Void = { _ in }
     ) throws {
         try library.checkIsKnown()
+        guard initialMapBytes <= 1 << 48 else {
+            throw RaftError(
+                .invalidConfiguration, "initialMapBytes is \(initialMapBytes); at most 256 TiB can be mapped")
+        }
         self.indexRunCount = indexRunCount ?? PreviousRuns.usualCount
         self.directory = directory
         self.background = background
-        sizes = Environment.Sizes(initialMapBytes: initialMapBytes, maximumMapBytes: maximumMapBytes)
+        sizes = Environment.Sizes(initialMapBytes: max(initialMapBytes, 0), maximumMapBytes: maximumMapBytes)
         marker = CleanShutdownMarker(directory: directory, mountID: mountID)
         reserve = SpaceReserve(directory: directory)
         try Self.makeDirectory(directory)

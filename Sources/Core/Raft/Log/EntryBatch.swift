@@ -332,8 +332,9 @@ public struct EntryBatch: Sendable {
             nextIndex = first
             self.term = term
             self.group = group
-            storage.reserveCapacity(bytes)
-            offsets.reserveCapacity(count + 1)
+            // The sizes are only hints, and an allocation that fails would end the process.
+            storage.reserveCapacity(min(max(bytes, 0), 1 << 28))
+            offsets.reserveCapacity(min(max(count, 0), 1 << 20) + 1)
         }
 
         /// The number of entries added so far.

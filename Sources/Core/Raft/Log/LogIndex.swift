@@ -17,7 +17,7 @@ public struct LogIndex: Hashable, Comparable, Sendable, RawRepresentable, Expres
     public func advanced(by count: Int) -> LogIndex {
         count >= 0
             ? LogIndex(rawValue.addingReportingOverflow(UInt64(count)).overflow ? .max : rawValue + UInt64(count))
-            : LogIndex(rawValue >= UInt64(-count) ? rawValue - UInt64(-count) : 0)
+            : LogIndex(rawValue >= UInt64(count.magnitude) ? rawValue - UInt64(count.magnitude) : 0)
     }
     public var next: LogIndex { advanced(by: 1) }
     public var previous: LogIndex { advanced(by: -1) }

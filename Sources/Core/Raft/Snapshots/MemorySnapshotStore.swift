@@ -79,7 +79,7 @@ final class SnapshotInMemory: SnapshotReader {
 
     func read(at offset: UInt64, maximumBytes: Int) throws -> [UInt8] {
         let start = min(Int(clamping: offset), bytes.count)
-        return Array(bytes[start..<min(bytes.count, start + max(1, maximumBytes))])
+        return Array(bytes[start...].prefix(max(1, maximumBytes)))
     }
 }
 

@@ -130,7 +130,13 @@ extension KeyValueMachine {
 
     /// Executes a transaction that only reads (see `KeyValueTransaction.isReadOnly`). The result is the same as if it
     /// were applied as a command.
+    ///
+    /// - Throws: `RaftError` with the code `invalidConfiguration` if the transaction writes.
     public func read(_ transaction: KeyValueTransaction) throws -> KeyValueOutput {
-        try reader(for: transaction.nested?.earliestRevision).read(transaction)
+        guard transaction.isReadOnly else {
+            throw RaftError(
+                .invalidConfiguration, "the transaction writes, so it cannot be read; propose it as a command")
+        }
+        return try reader(for: transaction.nested?.earliestRevision).read(transaction)
     }
 }

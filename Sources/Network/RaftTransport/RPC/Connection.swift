@@ -575,7 +575,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
 
     func streamConsumed(_ stream: RPCStream, _ byteCount: Int) {
         guard !stream.isEnded else { return }
-        stream.flow.unreturned += byteCount
+        stream.flow.unreturned += Int(UInt32(clamping: byteCount))
         // Return credit in large steps: one frame per message would double the number of frames.
         guard stream.flow.unreturned >= limits.streamCredit / 4 else { return }
         sendUrgent(

@@ -283,6 +283,7 @@ public struct TLSStatus: Hashable, Sendable {
 
     /// The whole days until a moment, rounded down; negative once it has passed.
     public static func days(until moment: Int64, from now: Int64) -> Int {
-        Int((moment - now) / 86_400) - (moment < now && (now - moment) % 86_400 != 0 ? 1 : 0)
+        let seconds = Int128(moment) - Int128(now)
+        return Int(seconds / 86_400) - (seconds % 86_400 < 0 ? 1 : 0)
     }
 }
