@@ -175,18 +175,19 @@ public struct Configuration: Sendable {
 
     /// These settings, with the values that mean "no limit" lowered so that sums and multiples of them cannot overflow.
     ///
-    /// Validate the settings first, because two different times may become equal here.
-    var bounded: Configuration {
+    /// Valid settings stay valid: times that must be in order have different limits.
+    package var bounded: Configuration {
         var settings = self
-        settings.electionTimeout = electionTimeout.lowerBound.bounded...electionTimeout.upperBound.bounded
-        settings.heartbeatInterval = heartbeatInterval.bounded
+        let longest = Duration(attoseconds: .max).bounded
+        settings.electionTimeout = min(electionTimeout.lowerBound, longest / 2)...electionTimeout.upperBound.bounded
+        settings.heartbeatInterval = min(heartbeatInterval, longest / 8)
         // Assigning the timers has marked them as the operator's choice.
         settings.environment.hasOwnTiming = environment.hasOwnTiming
         settings.steadyInterval = steadyInterval.bounded
         settings.preferenceInterval = preferenceInterval.bounded
         settings.minimumBackoff = minimumBackoff.bounded
         settings.maximumBackoff = maximumBackoff.bounded
-        settings.sessionTimeout = sessionTimeout.bounded
+        settings.sessionTimeout = min(sessionTimeout, longest * 2)
         settings.maximumApplyBytes = min(maximumApplyBytes, 1 << 40)
         settings.maximumInflightSnapshotPieces = min(maximumInflightSnapshotPieces, 1 << 30)
         return settings

@@ -38,7 +38,7 @@ final class HostContext: @unchecked Sendable {
         _ settings: HostConfiguration, template: Configuration, hosts: [NodeID: String], directory: DataDirectory,
         network: any HostNetwork, loops: HostLoops, seed: UInt64, logger: Logger
     ) throws(RaftError) {
-        var template = template
+        var template = template.bounded
         template.zone = settings.zone ?? template.zone
         if let rate = settings.maximumSnapshotBytesPerSecond {
             template.maximumSnapshotBytesPerSecond = rate / HostConnections.maximumTransferCount
