@@ -15,6 +15,16 @@ struct CompletionTests {
         }
     }
 
+    @Test("A client without endpoints refuses its calls")
+    func noEndpoints() async {
+        let client = cluster.client([], spreadsReads: true)
+        let result = await put(client)
+        let write = #expect(throws: RaftClientError.self) { try result.get() }
+        #expect(write?.code == .refused)
+        let read = await #expect(throws: RaftClientError.self) { try await client.get([1]) }
+        #expect(read?.code == .refused)
+    }
+
     @Test("They find the leader and call it directly from then on")
     func leader() async throws {
         cluster.node("a") { _, _, _ throws(RPCStatus) in throw .notLeader(3, at: "c") }

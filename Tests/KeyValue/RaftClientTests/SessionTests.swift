@@ -62,6 +62,16 @@ struct SessionTests {
     private static let expired = RPCStatus(
         RaftError(.sessionExpired, "session 10 has expired", outcome: .unknown))
 
+    @Test(
+        "A write with an endless timeout succeeds",
+        arguments: [Duration.seconds(Int64.max), Duration(attoseconds: .max)])
+    func endlessTimeout(timeout: Duration) async throws {
+        node("a", Seen()) { _ in Self.done }
+        #expect(try await client(["a"]).put([1], [2], timeout: timeout).revision == 7)
+        #expect(try await client(["a"], timeout: timeout).put([1], [2]).revision == 7)
+        #expect(cluster.callTimeouts.allSatisfy { $0 <= timeout.bounded })
+    }
+
     @Test("A write whose answer was lost is repeated elsewhere with the same number and answered once")
     func lostWrite() async throws {
         let seen = Seen()

@@ -14,6 +14,12 @@ struct KeyValueMachineTests {
         machine = try KeyValueMachine(in: directory)
     }
 
+    @Test("An impossible map size, and a read of a transaction that writes, are errors")
+    func impossibleArguments() {
+        #expect(throws: RaftError.self) { _ = try KeyValueMachine(in: directory, mapBytes: Int.max) }
+        #expect(throws: RaftError.self) { _ = try machine.read(KeyValueTransaction(then: [.delete([1])])) }
+    }
+
     // MARK: Commands
 
     @Test("A put sets the key at its log entry's revision and returns the previous revision")

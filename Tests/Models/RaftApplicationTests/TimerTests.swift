@@ -82,6 +82,7 @@ struct TimerTests {
         #expect(try cluster.read { $0.fired } == ["now"])
         let longest = Duration(attoseconds: .max)
         #expect(LeaderTime(sinceEpoch: .seconds(1)) + longest == LeaderTime(nanoseconds: .max))
+        #expect(LeaderTime(nanoseconds: 0) - Duration(attoseconds: .min) == LeaderTime(nanoseconds: .max))
     }
 
     @Test("A timer that sets itself for a past time again and again does not keep a later one from firing")
