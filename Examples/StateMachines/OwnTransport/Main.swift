@@ -27,7 +27,7 @@ struct Example {
         let nodes = try zip(members.voters, transports).map { id, transport in
             var configuration = Configuration(id: id)
             configuration.electionTimeout = .seconds(2) ... .seconds(4)
-            configuration.retainedEntryCount = 0
+            configuration.maximumKeptEntries = 0
             return try RaftNode(
                 configuration: configuration, machine: Counter(dropsNegatives: id == 1), store: MemoryLogStore(),
                 transport: transport, loops: .threads(), bootstrap: members, snapshots: MemorySnapshotStore())

@@ -42,7 +42,7 @@ struct RemedyTests {
         let (id, bytes) = try #require(left.withLock { $0 })
         try bytes.write(to: file)
         for _ in 1...2 { try await lab.run(with: Forgetful()) { _ in } }
-        #expect(said.count == 1 && said[0].contains("raft log skip \(id) "))
+        #expect(said.count == 1 && said[0].contains("entry \(id)") && !said[0].contains("skip"))
     }
 
     @Test("A service group runs effects, and shuts down during one", arguments: [true, false])

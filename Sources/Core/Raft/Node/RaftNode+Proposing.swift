@@ -131,7 +131,7 @@ extension RaftNode {
     private func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
         guard let replicatedOutputType else { return nil }
         return options.forwarding.forward(
-            call, of: replicatedOutputType, deadline: options.timeout.map { loop.now + $0 })
+            call, of: replicatedOutputType, deadline: options.timeout.map { loop.now + $0.bounded })
     }
 
     @inline(never)

@@ -67,7 +67,8 @@ public enum ProtobufCodec {
     /// `reserve` more bytes.
     @inlinable
     public static func encode<Message>(_ message: Message, reserve: Int = 0) -> [UInt8] {
-        withUnsafePointer(to: message) { pointer in
+        let reserve = min(max(reserve, 0), 1 << 28)
+        return withUnsafePointer(to: message) { pointer in
             let base = UnsafeRawPointer(pointer).assumingMemoryBound(to: ProtobufCMessage.self)
             let size = protobuf_c_message_get_packed_size(base)
             // Without any capacity, the initializer writes to the storage that all empty arrays share.

@@ -24,7 +24,8 @@ actor ElectionScheduler<Machine: StateMachine>: HostActor {
         self.replicas = replicas
         unownedExecutor = context.executor.asUnownedSerialExecutor()
         let template = context.template
-        queue = ElectionQueue(roundBeats: Int(template.electionTimeout.upperBound / template.heartbeatInterval))
+        queue = ElectionQueue(
+            roundBeats: Int(min(template.electionTimeout.upperBound / template.heartbeatInterval, 1e9)))
     }
 
     func receive(_ message: Message) {

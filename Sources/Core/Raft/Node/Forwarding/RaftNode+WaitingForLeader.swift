@@ -4,8 +4,8 @@ extension RaftNode {
     func postUntilAccepted(_ payload: [UInt8], _ options: ProposalOptions, _ call: PendingCall) {
         var options = options
         // Later attempts do not run in the caller's task.
-        options.trace = trace(options)?.context
-        attempt(payload, options, until: options.timeout.map { loop.now + $0 }, call)
+        options.trace = trace(options)?.span
+        attempt(payload, options, until: options.timeout.map { loop.now + $0.bounded }, call)
     }
 
     private func attempt(_ payload: [UInt8], _ options: ProposalOptions, until deadline: Instant?, _ call: PendingCall)
