@@ -125,6 +125,13 @@ final class RevocationList: @unchecked Sendable {
 
     func isSame(as other: RevocationList) -> Bool { X509_CRL_match(pointer, other.pointer) == 0 }
 
+    /// Whether both name the same key, or are the same list. It verifies no signature.
+    func hasSameSigner(as other: RevocationList) -> Bool {
+        isSame(as: other) || issuer == other.issuer && !authorityKey.isEmpty && authorityKey == other.authorityKey
+    }
+
+    var isDelta: Bool { X509_CRL_get_ext_by_NID(pointer, NID_delta_crl, -1) >= 0 }
+
     func isLater(than other: RevocationList) -> Bool { (lastUpdate, number) > (other.lastUpdate, other.number) }
 
     private var isPartial: Bool {

@@ -21,7 +21,7 @@ package struct KnownRevocations: Sendable {
         serials = RevokedSerials()
         for context in contexts {
             let set = context.revocations.withLock { $0 }
-            if !texts.contains(set.shared.text) { texts.append(set.shared.text) }
+            for text in [set.shared.text, set.unverified.text] where !texts.contains(text) { texts.append(text) }
             serials.formUnion(set.serials)
             newReport.formUnion(context.revocationReport.withLock { $0 })
         }

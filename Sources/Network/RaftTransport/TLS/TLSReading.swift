@@ -19,7 +19,6 @@ struct TLSReading {
     private var changedLists: [RevocationList] = []
     private var listsInCAFile: [RevocationList] = []
     private var unreadableLists: [String] = []
-    private var isCAFileWhole = false
     private let files: TLSFiles
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
@@ -29,14 +28,12 @@ struct TLSReading {
             read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
         }
         var bytes: [UInt8] = []
-        let problemCount = problems.count
         read(files.ca) { new throws(RaftError) in
             bytes = try SecureFile.read(files.ca, .authority)
             new.authorities = try X509Certificate.all(in: bytes, path: files.ca, .authority)
         }
         listsInCAFile = RevocationList.embedded(in: bytes)
         unreadableLists = SkippedLists.unreadable(inCAFile: files.ca, bytes, readCount: listsInCAFile.count)
-        isCAFileWhole = problems.count == problemCount && unreadableLists.isEmpty
         if let path = files.crl { readLists(path, after: old) }
         if let file = files.identities { readRules(file, after: old) }
     }
@@ -55,15 +52,11 @@ struct TLSReading {
         }
         let ofCAFile = unverified(listsInCAFile)
         let ofListFile = unverified(valid + inUse)
-        // A file that is half written must not reinstate a certificate.
-        if isCAFileWhole { revocations.unverified.removeAll(from: .caFile) }
-        revocations.unverified.removeAll(from: .listFile)
-        revocations.unverified.add(ofCAFile, from: .caFile)
-        revocations.unverified.add(ofListFile, from: .listFile)
-        revocations.unverified.add(unverified(keptLists), from: .kept)
+        revocations.unverified.update(inFiles: ofCAFile + ofListFile, kept: unverified(keptLists))
         revocations.skippedLists =
             unreadableLists + SkippedLists.wronglySigned(ofCAFile, in: files.ca, authorities: contents.authorities)
             + SkippedLists.wronglySigned(ofListFile, in: files.crl ?? "", authorities: contents.authorities)
+        revocations.skippedLists += SkippedLists.ignoredHolds(inCAFile: listsInCAFile, inListFile: valid + inUse)
         contents.renewals = revocations.shared.entries.map(\.list)
     }
 

@@ -65,8 +65,8 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         }
     }
 
-    private func warn(of backup: BackupFile) throws {
-        if try backup.revokedCount() == 0 {
+    private func warn(of backup: BackupFile) {
+        if (try? SavedSnapshot(backup.path).revocations())?.isEmpty == true {
             Console.error(
                 "\(backup.name) holds no revocations, like every backup before 0.7.0. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
             )
@@ -132,7 +132,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
-        try warn(of: backup)
+        warn(of: backup)
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
@@ -156,6 +156,6 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
-        try warn(of: file)
+        warn(of: file)
     }
 }

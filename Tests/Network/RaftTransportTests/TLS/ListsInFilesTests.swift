@@ -70,11 +70,25 @@ struct ListsInFilesTests {
         }
     }
 
+    @Test("A later list that omits the certificate reinstates nothing, also after a restart")
+    func laterList() async throws {
+        try lab.write("ca.pem", lab.root.certificatePEM + list)
+        let tls = try lab.start()
+        try lab.write("ca.pem", lab.root.certificatePEM + Forge.list(of: lab.team))
+        _ = try tls.reload()
+        var known = KnownRevocations()
+        known.update(from: [tls])
+        for context in [tls, try TLSContext(lab.files, keptLists: known.lists)] {
+            try await lab.expect(context, leaver, refused: "revoked")
+        }
+    }
+
     @Test("A node starts with a list that cannot count, and warns until it is gone")
     func warnings() throws {
         let base64: String = list.split(separator: "\n").dropFirst().dropLast().joined()
         let der = try #require(Data(base64Encoded: base64))
         let cases: [(appended: Data, warning: String)] = [
+            (Data(try Forge.list(of: lab.root, holding: [lab.team]).utf8), "on hold"),
             (der, "has binary data"),
             (Data("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n".utf8), "1 of 1 revocation lists"),
             (Data(try Forge.list(of: Forge.root()).utf8), "has not signed it"),
