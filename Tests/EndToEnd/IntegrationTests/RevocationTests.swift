@@ -1,8 +1,9 @@
 import Foundation
 import RaftProtocol
-import RaftTransport
 import TestSupport
 import Testing
+
+@testable import RaftTransport
 
 @Suite("A revocation reaches every member", .long, .processes, .serialized)
 struct RevocationTests {
@@ -100,6 +101,7 @@ struct RevocationTests {
             try await eventually("member \(id) stops") { cluster.log(of: id).contains("stops serving") }
             let status = try #require(await refusal(at: id))
             #expect(status.code == .unavailable && status.message.contains("revoked"), "\(status)")
+            #expect(status.isAfterAdmission)
         }
         try await cluster.require("cert", "rotate", "--cert", "peer-2.pem", "--key", "peer-2-key.pem")
         try await eventually("member 2 serves again") { await refusal(at: 2) == nil }
@@ -125,6 +127,17 @@ struct RevocationTests {
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
         let unknown = try await cluster.run("cert", "revoke", "--serial", "1234", "--context", ".", "--timeout", "60s")
         #expect(unknown.code == 0 && unknown.errors.contains("has no certificate with the serial 1234"))
+    }
+
+    @Test("A certificate of an intermediate in the folder is not reported as revoked by the root")
+    func ofIntermediate() async throws {
+        let (cluster, way) = (try await ServedCluster(1), RevocationWay.byIntermediate)
+        try await cluster.shell(RevocationWay.allowIntermediates + "\n" + way.issue)
+        let serial = try CertificateInfo.inspect(cluster.file(way.stem(of: "admin", isTwin: false) + ".pem")).serial
+        #expect(try await cluster.run("cert", "revoke", "--name", "admin/8").code == 1)
+        #expect(try await cluster.run("cert", "revoke", "--serial", serial, "--ca", "ca.pem").code == 1)
+        try await cluster.shell(way.revoke)
+        #expect(try await cluster.run("cert", "revoke", "--serial", serial).code == 0)
     }
 
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")

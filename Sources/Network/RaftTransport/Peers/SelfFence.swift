@@ -32,7 +32,8 @@ final class SelfFence: Sendable {
         if failure?.isOwnRevocation == true {
             refusals.withLock { $0[address] = Refusal(context: context, presented: material) }
             update()
-        } else if failure == nil, refusals.withLock({ $0.removeValue(forKey: address) }) != nil {
+        } else if failure?.isAfterAdmission != false, refusals.withLock({ $0.removeValue(forKey: address) }) != nil {
+            // The other member may be fenced itself, and two must not keep each other so.
             update()
         }
     }

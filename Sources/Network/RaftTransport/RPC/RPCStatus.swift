@@ -63,6 +63,8 @@ public struct RPCStatus: Error, Hashable, Sendable, CustomStringConvertible {
     package var isRevocation = false
     /// Whether that is the caller's certificate, according to a server that has proved its identity.
     var isOwnRevocation = false
+    /// Whether the server has accepted the caller's certificate, and then ended the connection for another reason.
+    var isAfterAdmission = false
 
     static let maximumMessageBytes = 1024
     static let maximumDetailBytes = 4096

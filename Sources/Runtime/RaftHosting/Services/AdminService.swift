@@ -75,6 +75,8 @@ package struct AdminService<Machine: StateMachine>: Sendable {
                 let reason = "node \(node.status.id) is a witness and holds no data; save from another member"
                 return call.fail(RPCStatus(RaftError(.snapshotFailed, reason)))
             }
+            // It hears of no further revocation, so its caller may be revoked too.
+            if let fence = shared.routes.main.fence { return call.fail(RPCStatus(refusing: fence)) }
             let action = scope + "read snapshot \(request.id)"
             guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
             audit.serve(call, .backup, action) { read(request, $0) }

@@ -51,6 +51,12 @@ struct AuthorityFolder {
     /// Those of the other authorities in the CA file, such as the one that is being replaced.
     func issuedByOthers() -> [Issued] { certificates { authority.isOfOther(in: ca, $0) } }
 
+    /// Those with one of these serial numbers, unless this authority has used the same number.
+    func issuedByOthers(serials: [String]) -> [Issued] {
+        let wanted = Set(serials).subtracting(issued().map(\.info.serial))
+        return certificates { !authority.hasIssued($0) }.filter { wanted.contains($0.info.serial) }
+    }
+
     /// What a file of lists revokes, by this authority and the others in the folder's CA files.
     func revocations(in file: String, alsoTrusting other: String? = nil) throws(Failure) -> OfflineRevocations {
         let paths = [ca, other].compactMap(\.self) + BundleFile.trustFiles.map { "\(path)/\($0)" }

@@ -121,11 +121,13 @@ struct CertRevoke: AsyncParsableCommand {
     /// Fails if a certificate that was meant stays valid, because only its own authority can revoke it.
     private func checkOtherAuthorities(in folder: AuthorityFolder, holders: [String]) throws(Failure) {
         guard !holders.isEmpty || !serial.isEmpty else { return }
-        let revoked = try folder.revocations(in: crl)
-        let left = folder.issuedByOthers().filter {
-            !revoked.revokes((try? PlainFile.text($0.path)) ?? "")
-                && (serial.contains($0.info.serial)
-                    || holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier))
+        var meant = folder.issuedByOthers().filter { holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier) }
+        if !serial.isEmpty { meant += folder.issuedByOthers(serials: serial) }
+        var left: [AuthorityFolder.Issued] = []
+        for issued in meant {
+            // The file may have the intermediate whose list counts.
+            let revoked = try folder.revocations(in: crl, alsoTrusting: issued.path)
+            if !revoked.revokes((try? PlainFile.text(issued.path)) ?? "") { left.append(issued) }
         }
         guard let first = left.first else { return }
         throw Failure(

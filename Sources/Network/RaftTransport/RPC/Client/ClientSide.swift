@@ -321,7 +321,9 @@ final class ClientSide: ConnectionSide {
         unsent.isRevocation = connection.isRevoked
         unsent.isOwnRevocation = connection.isRevoked
         connection.outbox.end(with: unsent)
-        onReady?(unsent)
+        var ofAttempt = unsent
+        ofAttempt.isAfterAdmission = goaway != nil
+        onReady?(ofAttempt)
         onReady = nil
         goaway = reason
         let items = open.sorted

@@ -41,13 +41,13 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             return
         }
         if let page = service.page { return serve(page, established, context) }
-        let fence = server.tls.fence(against: established.principal)
         if let open = service.open {
-            guard fence != nil else { return serve(open, established, context) }
+            guard server.tls.fence != nil else { return serve(open, established, context) }
             // With a place, the handshake does not count as one that has failed.
             if hasRoom(established, context, .atOnce) { context.close(promise: nil) }
             return
         }
+        let fence = server.tls.fence(against: established.principal)
         let isPeer = established.applicationProtocol.isBetweenMembers
         let memory = isPeer ? nil : server.makeMemory(for: established.principal, on: context.channel)
         let outbox = Outbox(eventLoop: context.eventLoop, memory: memory)
