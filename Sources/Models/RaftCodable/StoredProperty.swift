@@ -46,7 +46,7 @@ struct StoredProperty<Root> {
                 UnsafeRawBufferPointer(start: b, count: size))
         }
         if let type = type as? any Equatable.Type { return areEqual(type) }
-        return areIdentical(type)
+        return _openExistential(type, do: areIdentical)
     }
 
     /// Returns a function that sets the property to the value that it has in `source` now.
@@ -56,7 +56,7 @@ struct StoredProperty<Root> {
             let value = withAddress(in: &source) { $0.load(as: Value.self) }
             return { root in withAddress(in: &root) { $0.assumingMemoryBound(to: Value.self).pointee = value } }
         }
-        return make(type)
+        return _openExistential(type, do: make)
     }
 }
 

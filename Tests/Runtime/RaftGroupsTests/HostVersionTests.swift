@@ -33,6 +33,6 @@ struct HostVersionTests {
 
         outsider.context.connections.beat.version = .newest
         try lab.pass(seconds: 3)
-        #expect(try versionAfterWrite() == .idempotencyKeys)
+        #expect(try versionAfterWrite() == .newest)
     }
 }
