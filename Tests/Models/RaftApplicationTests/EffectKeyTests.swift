@@ -1,3 +1,4 @@
+import RaftCodable
 import Testing
 
 @testable import Raft
@@ -43,6 +44,30 @@ struct EffectKeyTests {
     @Test("They do not depend on the order of the requests")
     func unordered() throws {
         #expect(try byKey(context(paying: people)) == byKey(context(paying: people.reversed())))
+    }
+
+    @Test("A release that renames, widens or adds fields, or changes a common text, keeps their order")
+    func releases() throws {
+        struct Old: Encodable { let amount: Int32, items: [String], note: String? }
+        struct New: Encodable {
+            let note: String?, lines: [String], amount: Double, zone: [String: String]
+            enum CodingKeys: String, CodingKey {
+                case note
+                case lines = "items"
+                case amount, zone
+            }
+        }
+        func order(_ values: [some Encodable]) throws -> [Int] {
+            let keys = try values.map { try CodedValue.sortKey(of: $0) }
+            #expect(Set(keys).count == values.count)
+            return keys.indices.sorted { keys[$0].lexicographicallyPrecedes(keys[$1]) }
+        }
+        let old = (Int32(0)..<20).map {
+            Old(amount: $0 / 2 - 5, items: ["wage", "bonus"], note: $0 % 2 == 0 ? nil : "x")
+        }
+        let new = old.map { New(note: $0.note, lines: ["wage", "Bonus"], amount: Double($0.amount), zone: [:]) }
+        #expect(try order(old) == order(new))
+        #expect(try order([[2, 1], [1, 2]]) == [1, 0])
     }
 
     @Test("Entries of an earlier cluster version keep their keys")

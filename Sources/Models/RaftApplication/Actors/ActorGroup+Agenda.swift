@@ -44,13 +44,11 @@ extension ActorGroup {
             return limits
         }
 
-        /// Orders the effects of one call, so that a loop over a `Set` gives each the same key on every replica. The case comes
-        /// first, so that effects of different cases keep their keys even if their values differ. Replays depend on it.
-        var rank: (UInt64, UInt64) {
+        /// Orders the effects of one call, so that a loop over a `Set` gives each the same key on every replica.
+        var rank: [UInt8] {
             let coded: any Encodable = value
-            let kind = Fingerprinter.hashes(of: coded)?.kind
-            let digest = try? CodedDigest.value(ofMessage: coded)
-            return (kind ?? 0, digest ?? 0)
+            let key = try? CodedValue.sortKey(of: coded)
+            return key ?? []
         }
 
         /// Names the effect in the whole service; an ``EffectID`` is unique only in its group.

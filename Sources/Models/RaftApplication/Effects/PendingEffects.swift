@@ -55,11 +55,12 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     }
 
     /// Gives the newest effects their ids in the order of `rank`. Those of equal rank keep their order.
-    mutating func sortLast(_ count: Int, by rank: (Effect) -> (UInt64, UInt64)) {
+    mutating func sortLast(_ count: Int, by rank: (Effect) -> [UInt8]) {
         let start = slots.count - count
         let requested = slots[start...].compactMap(\.effect)
         let ranks = requested.map(rank)
-        for (place, source) in ranks.indices.sorted(by: { ranks[$0] < ranks[$1] }).enumerated() {
+        let sources = ranks.indices.sorted { ranks[$0].lexicographicallyPrecedes(ranks[$1]) }
+        for (place, source) in sources.enumerated() {
             slots[start + place].effect = requested[source]
             slots[start + place].offset = Int32(clamping: source - place)
         }
