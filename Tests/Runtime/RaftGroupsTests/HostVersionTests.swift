@@ -31,8 +31,10 @@ struct HostVersionTests {
         }
         #expect(refusal?.message.contains("host 5 cannot read") == true)
 
+        // An idle group rises too.
+        try lab.pass(seconds: 60)
         outsider.context.connections.beat.version = .newest
-        try lab.pass(seconds: 3)
-        #expect(try versionAfterWrite() == .newest)
+        try lab.pass(seconds: 8)
+        #expect(nodes[0].status.clusterVersion == .newest)
     }
 }

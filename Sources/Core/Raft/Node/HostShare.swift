@@ -36,8 +36,8 @@ package final class HostConditions: @unchecked Sendable {
     package var timeoutPercentage = 100
     /// The newest cluster version that each other host is known to read.
     package var versions: [NodeID: ClusterVersion] = [:]
-    /// The lowest version of a service of actors on the other hosts.
-    package var serviceVersion = UInt32.max
+    /// The version of the service of actors that each other host is known to run. Empty without such a service.
+    package var serviceVersions: [NodeID: UInt32] = [:]
     /// The shortest round trip of the last minutes to each host that can be reached; zero while too few are measured.
     package var roundTrips: [NodeID: Duration] = [:]
 
@@ -111,7 +111,9 @@ package final class HostShare: @unchecked Sendable {
     func host(below version: ClusterVersion) -> NodeID? { conditions.versions.filter { $0.value < version }.keys.min() }
 
     /// A group of actors must not rise above this version, because its messages and replies reach all hosts.
-    var serviceVersion: UInt32 { conditions.serviceVersion }
+    func serviceVersion(outside group: ClusterConfiguration) -> UInt32 {
+        conditions.serviceVersions.reduce(.max) { group.contains($1.key) ? $0 : min($0, $1.value) }
+    }
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 

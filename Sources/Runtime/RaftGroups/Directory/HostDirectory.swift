@@ -98,9 +98,8 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
     private func noteVersions() {
         context.conditions.versions = connections.peers.mapValues { $0.beat?.version ?? HostBeat.assumedVersion }
         guard settings.layout != nil else { return }
-        // A host that was not heard may run any version. One of 0.6.0 names none, and counts only in its own groups.
-        let versions = connections.peers.values.map { $0.beat.map { $0.serviceVersion ?? .max } ?? 0 }
-        context.conditions.serviceVersion = versions.min() ?? .max
+        // A host that was not heard may run any version, and so may one of 0.6.0, which names none.
+        context.conditions.serviceVersions = connections.peers.mapValues { $0.beat?.serviceVersion ?? 0 }
     }
 
     private func tick() {
@@ -139,7 +138,7 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
         metHosts[host] = .init(address: beat.address, isListed: connections.listed[host] != nil, disks: disks)
         if isNew { memory[host: host] = metHosts[host] }
         context.conditions.versions[host] = beat.version
-        context.conditions.serviceVersion = min(context.conditions.serviceVersion, beat.serviceVersion ?? .max)
+        if settings.layout != nil { context.conditions.serviceVersions[host] = beat.serviceVersion ?? 0 }
         return true
     }
 

@@ -36,16 +36,21 @@ extension LeaderRules {
             }
         }
         // The first version has no place for it.
-        guard policy.version >= .places else { return }
-        policy.applicationVersion = max(policy.applicationVersion, min(common.application, state.serviceVersion))
+        guard policy.version >= .places, common.application > policy.applicationVersion else { return }
+        policy.applicationVersion = max(
+            policy.applicationVersion, min(common.application, state.serviceVersion(outside: configuration)))
     }
 
-    /// Whether only hosts outside the group keep its version from rising. Their update would not wake a resting leader.
+    /// Whether only hosts outside the group keep its versions from rising. Their update would not wake a resting leader.
     func awaitsOtherHosts(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Bool {
         guard state.settings.raisesClusterVersion, let common = commonVersions(configuration, state) else {
             return false
         }
-        return common.application > max(configuration.policy.applicationVersion, state.serviceVersion)
+        let policy = configuration.policy
+        if let wanted = state.settings.environment.wantedVersion, wanted > policy.version, wanted <= common.cluster {
+            return true
+        }
+        return policy.version >= .places && common.application > policy.applicationVersion
     }
 
     /// Whether members run different versions of an application. One might then be unable to read another's state.
@@ -63,7 +68,7 @@ extension LeaderRules {
         // Scripts ask for a lower version to raise that of their program, and the leader may have raised the cluster's meanwhile.
         let current = configuration.policy.version
         let version = current >= .idempotencyKeys && asked >= .places ? max(asked, current) : asked
-        let limit = max(state.serviceVersion, configuration.policy.applicationVersion)
+        let limit = max(state.serviceVersion(outside: configuration), configuration.policy.applicationVersion)
         return .version(version, application: commonVersions(configuration, state).map { min($0.application, limit) })
     }
 
@@ -125,5 +130,7 @@ extension LeaderRules {
 }
 
 extension NodeState {
-    fileprivate var serviceVersion: UInt32 { settings.environment.share?.serviceVersion ?? .max }
+    fileprivate func serviceVersion(outside group: ClusterConfiguration) -> UInt32 {
+        settings.environment.share?.serviceVersion(outside: group) ?? .max
+    }
 }
