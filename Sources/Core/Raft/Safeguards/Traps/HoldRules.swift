@@ -65,7 +65,7 @@ enum HoldRules {
     static func merge(_ news: [Trap], into traps: inout [Trap]) {
         for trap in news {
             if let at = traps.firstIndex(where: { $0.number == trap.number }) {
-                if traps[at].state.isPassedOn, trap.state.hasEnded { traps[at].state = trap.state }
+                if traps[at].state.isEnded(by: trap.state) { traps[at].state = trap.state }
             } else if trap.state == .diverged {
                 if traps.count(where: { $0.state == .diverged }) < TrapLedger.maximumDivergenceCount {
                     traps.append(trap)

@@ -1,5 +1,3 @@
-internal import Synchronization
-
 extension ReplicaTraps {
     /// An attempt of an effect, which the next start suspects if the process ends during it.
     package struct EffectMark: Sendable {
@@ -23,7 +21,7 @@ extension ReplicaTraps {
             throw RaftError(
                 .unavailable, "\(endCount) processes have ended during it, so it is tried again after a pause")
         }
-        if endCount >= Self.endCountOfTrial, ledger.isTryingSuspect.exchange(true, ordering: .relaxed) {
+        if endCount >= Self.endCountOfTrial, !ledger.beginTrial() {
             throw RaftError(
                 .unavailable, "the process has ended twice during several effects, so they run one at a time")
         }
@@ -38,7 +36,7 @@ extension ReplicaTraps {
         guard mark.endCount > 0 else { return }
         ledger.change { $0.removeAll { mark.work.isSuspected(by: $0, of: ledger.build) } }
         guard mark.endCount >= Self.endCountOfTrial else { return }
-        ledger.isTryingSuspect.store(false, ordering: .relaxed)
+        ledger.trialEnd.withLock { $0 = .zero }
         ledger.announceRevision()
     }
 }

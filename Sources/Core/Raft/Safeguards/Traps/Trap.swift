@@ -31,10 +31,14 @@ package struct Trap: Hashable, Sendable {
         case superseded
         /// No hold, but the open report of a divergence. 0.6.0 takes it for `released`.
         case diverged
+        /// An operator has cleared that report. `released` cannot say so, because 0.6.0 passes it on after a rollback.
+        case cleared
 
         var isPassedOn: Bool { isShared || self == .diverged }
         var isShared: Bool { self == .shared || self == .sharedBeforeVersion }
-        var hasEnded: Bool { self == .released || self == .superseded }
+        var hasEnded: Bool { self == .released || self == .superseded || self == .cleared }
+
+        func isEnded(by news: State) -> Bool { self == .diverged ? news == .cleared : isShared && news.hasEnded }
     }
 
     package struct Place: Hashable, Sendable {

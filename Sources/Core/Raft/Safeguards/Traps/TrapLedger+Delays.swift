@@ -14,7 +14,19 @@ extension TrapLedger {
 
     /// Whether some work must still wait. The observers of holds are told when that ends.
     func delays(_ work: ProcessEnd.Work) -> Bool {
-        let due = ProcessEnd.pause(afterEnds: endCount(during: work))
+        waits(until: ProcessEnd.pause(afterEnds: endCount(during: work)))
+    }
+
+    /// Returns false while another suspected effect has its turn. A turn is limited, because that effect may never return.
+    func beginTrial() -> Bool {
+        trialEnd.withLock { end in
+            if waits(until: end) { return false }
+            end = uptime.withLock { $0 } + .seconds(10)
+            return true
+        }
+    }
+
+    private func waits(until due: Duration) -> Bool {
         guard uptime.withLock({ $0 }) < due else { return false }
         nextRetry.withLock { $0 = min($0 ?? due, due) }
         return true

@@ -23,8 +23,8 @@ package final class TrapLedger: Sendable {
     let uptime = Locked(Duration.zero)
     /// When the first effect that is delayed may run.
     let nextRetry = Locked<Duration?>(nil)
-    /// Whether an effect is running that was also running during two crashes.
-    let isTryingSuspect = Atomic(false)
+    /// Until when an effect that was running during two crashes keeps others like it waiting.
+    let trialEnd = Locked(Duration.zero)
     let newDivergences = Locked<[Trap]>([])
     /// Grows whenever a hold begins or ends.
     let revision = Atomic(0)
@@ -129,7 +129,7 @@ package final class TrapLedger: Sendable {
                 let commonID = traps[at].state == .diverged ? Self.allDivergences : traps[at].ofWholeName.id
                 guard id == nil || id == traps[at].id || id == commonID else { continue }
                 released.append(traps[at])
-                traps[at].state = .released
+                traps[at].state = traps[at].state == .diverged ? .cleared : .released
             }
         }
         return released

@@ -99,6 +99,21 @@ struct ProcessEndTests {
         }
     }
 
+    @Test("A suspect that never returns only delays the others")
+    func stuckSuspect() throws {
+        for _ in 1...2 {
+            for effect in [small, large] { _ = try machine.traps.begin(effect: effect) }
+            try machine.restart()
+        }
+        for _ in 1...4 { machine.traps.ledger.tick() }
+        _ = try machine.traps.begin(effect: small)
+        #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
+        let revision = machine.traps.holdsRevision
+        for _ in 0...Int(.seconds(10) / HangWatch.interval) { machine.traps.ledger.tick() }
+        #expect(machine.traps.holdsRevision > revision)
+        _ = try machine.traps.begin(effect: large)
+    }
+
     @Test("Several suspects run one at a time, so that only the culprit waits longer")
     func severalSuspects() throws {
         for _ in 1...2 {
