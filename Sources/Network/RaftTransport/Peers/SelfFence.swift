@@ -56,7 +56,7 @@ final class SelfFence: Sendable {
 
 extension TLSContext {
     /// Why this member serves only operators; nil if it serves everybody.
-    package var fence: String? { fenceCause.withLock { $0 }.map { "it serves no clients, because its own \($0)" } }
+    package var fence: String? { fenceCause.withLock { $0 }.map { "its own \($0)" } }
 
     /// Operators still get in, to see the reason and to send lists.
     func fence(against other: Principal) -> String? {

@@ -76,7 +76,9 @@ package struct AdminService<Machine: StateMachine>: Sendable {
                 return call.fail(RPCStatus(RaftError(.snapshotFailed, reason)))
             }
             // It hears of no further revocation, so its caller may be revoked too.
-            if let fence = shared.routes.main.fence { return call.fail(RPCStatus(refusing: fence)) }
+            if let fence = shared.routes.main.fence {
+                return call.fail(RPCStatus(refusing: "this member is shut out: \(fence)"))
+            }
             let action = scope + "read snapshot \(request.id)"
             guard audit.isNew(action, by: call.principal) || request.offset == 0 else { return read(request, call) }
             audit.serve(call, .backup, action) { read(request, $0) }

@@ -65,7 +65,7 @@ final class AcceptHandler: ChannelInboundHandler, RemovableChannelHandler {
             limits: server.limits, side: side)
         try? context.pipeline.syncOperations.addHandler(connection, position: .after(self))
         if let fence {
-            connection.refuse(fence, code: .unavailable)
+            connection.refuse("it serves no clients, because \(fence)", code: .unavailable)
         } else if let refusal {
             server.refuse(.places, "\(refusal) (\(established.principal))", context.channel)
             connection.refuse(
