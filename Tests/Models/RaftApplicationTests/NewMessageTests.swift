@@ -41,6 +41,12 @@ struct NewMessageTests {
         #expect(outline(Freezable.self, 3, after: second).firstVersions == second.firstVersions)
     }
 
+    @Test("In a second build of one version, it needs that version")
+    func sameVersion() {
+        #expect(
+            outline(Freezable.self, 2, after: outline(Plain.self, 2)).firstVersions == ["message freeze of account": 2])
+    }
+
     @Test("Other messages need none")
     func oldMessage() { #expect(outline(Freezable.self, 2, after: outline(Freezable.self, 1)).firstVersions.isEmpty) }
 }

@@ -768,7 +768,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         guard !failedCommand.isDecoded else { return "the state machine failed at entry \(id): \(error)" }
         return
-            "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
+            "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. Skipping it loses a write that may have been acknowledged. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
     }
 
     /// Leaves out the entries that are skipped or passed over, and fails their callers.

@@ -141,10 +141,11 @@ package struct ReleaseOutline: @unchecked Sendable {
     package mutating func noteNewMessages(since other: [UInt8]) {
         guard let other = Self.record(other), other.version <= record.version else { return }
         var versions = firstVersions
+        // A second build of a version that is still held may add messages too.
+        let next = other.version < record.version ? other.version + 1 : record.version
         for subject in messages {
-            let isNew =
-                other.version < record.version && other.storedShapes?[subject] == nil && other.shapes[subject] == nil
-            guard let first = isNew ? other.version + 1 : other.firstVersions?[subject] else { continue }
+            let isNew = other.storedShapes?[subject] == nil && other.shapes[subject] == nil
+            guard let first = isNew ? next : other.firstVersions?[subject], first > 0 else { continue }
             versions[subject] = max(versions[subject] ?? 0, first)
         }
         record.firstVersions = versions.isEmpty ? nil : versions

@@ -34,7 +34,7 @@ struct ProgramVersionCommand: AsyncParsableCommand {
         guard versions.hasReached(version) else {
             throw Failure(
                 .unknown,
-                "version \(version) is not in use everywhere, because a leader has not heard from all members; try again"
+                "version \(version) is not in use everywhere, because a leader has not heard from all members; try again. A host that is gone for good needs `raft group forget-host`"
             )
         }
     }
