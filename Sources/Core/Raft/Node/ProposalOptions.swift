@@ -43,6 +43,7 @@ public struct ProposalOptions: Sendable {
     }
 
     /// The same with ``waitsForLeader``.
+    @_disfavoredOverload
     public init(timeout: Duration? = nil, session: SessionRequest? = nil, forwarding: Forwarding, waitsForLeader: Bool)
     {
         self.init(timeout: timeout, session: session, forwarding: forwarding)
