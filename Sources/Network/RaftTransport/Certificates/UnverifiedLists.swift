@@ -18,10 +18,10 @@ struct UnverifiedLists: Sendable {
     private(set) var text: [UInt8] = []
 
     var isEmpty: Bool { entries.isEmpty }
+    var lists: [RevocationList] { entries.map(\.list) }
 
-    /// Takes the lists that are in the files now, and keeps the earlier ones that revoke more.
-    mutating func update(inFiles current: [RevocationList], kept: [RevocationList]) {
-        let earlier = entries.map(\.list) + kept
+    /// Takes the lists that are in the files now, and those of the earlier ones that revoke more.
+    mutating func update(inFiles current: [RevocationList], earlier: [RevocationList]) {
         entries = []
         for list in current { add(list) }
         var room = Self.maximumSerialCount

@@ -43,7 +43,7 @@ struct TLSReading {
         let valid = changedLists.filter { $0.lastUpdate <= UTC.now }
         // An authority may have arrived after its list.
         let inUse = (contents.lists?.all ?? []).filter { list in !valid.contains { $0 === list } }
-        let keptLists = RevocationList.embedded(in: kept)
+        let keptLists = revocations.unverified.lists + RevocationList.embedded(in: kept)
         let signers = ListSigners(contents.signers, and: kept, revocations.shared.text)
         revocations.add(valid + inUse + listsInCAFile + keptLists, signedBy: signers)
 
@@ -52,7 +52,7 @@ struct TLSReading {
         }
         let ofCAFile = unverified(listsInCAFile)
         let ofListFile = unverified(valid + inUse)
-        revocations.unverified.update(inFiles: ofCAFile + ofListFile, kept: unverified(keptLists))
+        revocations.unverified.update(inFiles: ofCAFile + ofListFile, earlier: unverified(keptLists))
         revocations.skippedLists =
             unreadableLists + SkippedLists.wronglySigned(ofCAFile, in: files.ca, authorities: contents.authorities)
             + SkippedLists.wronglySigned(ofListFile, in: files.crl ?? "", authorities: contents.authorities)
