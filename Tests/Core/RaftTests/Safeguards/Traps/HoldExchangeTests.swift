@@ -52,9 +52,9 @@ struct HoldExchangeTests {
         #expect(holderCount == 0 && hosts.allSatisfy { $0.traps.ledger.divergences.count == 1 })
         #expect(hosts[1].traps.problems.first?.contains("ann differs") == true)
         // A host that went back to 0.6.0 reads the report like this.
-        hosts[0].traps.ledger.change { $0[0].state = .released }
+        hosts[1].traps.ledger.change { $0[0].state = .released }
         settle()
-        #expect(hosts[1].traps.ledger.divergences.count == 1)
+        #expect(hosts[0].traps.ledger.divergences.count == 1)
         _ = hosts[2].traps.ledger.release(TrapLedger.allDivergences)
         settle()
         #expect(hosts.allSatisfy { $0.traps.ledger.divergences.isEmpty })
