@@ -9,11 +9,14 @@ struct BatchCounts {
 
     var hasAllCases: Bool { min(splitCount, repeatedCount, cutCount) > 0 }
 
-    mutating func note(_ results: [Result<[UInt8], RPCStatus>], isLost: Bool) {
-        guard results.count > 1, results.contains(where: { $0.failure == nil }) else { return }
+    /// Returns whether the answer is lost. The first that counts always is, because some runs have very few.
+    mutating func note(_ results: [Result<[UInt8], RPCStatus>], isLost: Bool) -> Bool {
+        guard results.count > 1, results.contains(where: { $0.failure == nil }) else { return isLost }
         let codes = results.compactMap { $0.failure?.detail?.code }
         if codes.contains(RaftError.Code.overloaded.description) { splitCount += 1 }
         if codes.contains(RaftError.Code.outcomeUnknown.description) { cutCount += 1 }
-        if isLost { repeatedCount += 1 }
+        guard isLost || repeatedCount == 0 else { return false }
+        repeatedCount += 1
+        return true
     }
 }

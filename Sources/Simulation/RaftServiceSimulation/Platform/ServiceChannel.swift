@@ -148,8 +148,8 @@ final class ServiceChannel: MemberChannel, DirectChannel, @unchecked Sendable {
         guard world.calls.batchCounts != nil, let response = try? BatchResponse(decoding: answer.get()) else {
             return false
         }
-        let isLost = world.chance(25)
-        world.calls.batchCounts?.note(response.results, isLost: isLost)
+        let isUnlucky = world.chance(25)
+        let isLost = world.calls.batchCounts?.note(response.results, isLost: isUnlucky) == true
         if isLost { breakOff("the connection was reset") }
         return isLost
     }
