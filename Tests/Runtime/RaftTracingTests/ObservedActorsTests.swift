@@ -51,7 +51,8 @@ private enum Race: ActorService {
 
 @Suite("Traces and metrics of actors", .live, .timeLimit(.minutes(20)))
 struct ObservedActorsTests {
-    private static let patience = Duration.seconds(200)
+    /// The client connects in a task on the common pool, where it waits behind all other tests.
+    private static let patience = Duration.seconds(900)
     private let backend = StandardTracer()
     private let foreign = TraceContext(trace: TraceID(high: 7, low: 7), span: 7, state: "test=1")
 
