@@ -5,7 +5,7 @@ enum SkippedLists {
     /// - Parameter readCount: the number of lists that OpenSSL has found in the bytes. It skips what it does not recognize.
     static func unreadable(inCAFile path: String, _ bytes: [UInt8], readCount: Int) -> [String] {
         let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
-        let count = lines.count { !$0.hasPrefix("#") && $0.contains("BEGIN X509 CRL") }
+        let count = lines.count { !$0.hasPrefix("#") && ($0.contains("BEGIN X509 CRL") || $0.contains("BEGIN CRL")) }
         var warnings: [String] = []
         if count > readCount {
             warnings.append(
@@ -33,9 +33,8 @@ enum SkippedLists {
 
     /// - Parameter lists: those that no known authority has signed. One with another name may be that of a caller's intermediate.
     static func wronglySigned(_ lists: [RevocationList], in path: String, authorities: [X509Certificate]) -> [String] {
-        let roots = authorities.filter(\.isSelfSigned)
-        return lists.filter { roots.contains(where: $0.isNamed) }.map {
-            "revocation list \($0.number) of \($0.issuer) in \(path) does not count, because the trusted authority of that name has not signed it; replace or remove the list"
+        lists.filter { authorities.contains(where: $0.isNamed) }.map {
+            "revocation list \($0.number) of \($0.issuer) in \(path) does not count for the trusted authority of that name, which has not signed it; replace or remove the list, or add its signer"
         }
     }
 }

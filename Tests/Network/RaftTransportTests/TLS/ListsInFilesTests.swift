@@ -92,6 +92,7 @@ struct ListsInFilesTests {
             (der, "has binary data"),
             (Data("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n".utf8), "1 of 1 revocation lists"),
             (Data(try Forge.list(of: Forge.root()).utf8), "has not signed it"),
+            (Data(try Forge.list(of: lab.root).replacing("X509 CRL", with: "CRL").utf8), "cannot be read"),
         ]
         for (appended, warning) in cases {
             try (Data(lab.root.certificatePEM.utf8) + appended).write(to: URL(fileURLWithPath: lab.files.ca))
