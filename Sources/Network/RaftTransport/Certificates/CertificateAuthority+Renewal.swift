@@ -50,12 +50,13 @@ extension CertificateAuthority {
         (try? X509Certificate.read(path, .certificate))?[0].isIssued(by: certificate) ?? false
     }
 
-    /// Whether another authority in a CA file, or an intermediate below one, has issued the certificate with which a PEM file begins.
-    package func isOfOther(in ca: String, _ path: String) -> Bool {
+    /// Whether another authority in a CA file has issued the certificate with which a PEM file begins.
+    package func isOfOther(in ca: String, _ path: String, includingIntermediates: Bool) -> Bool {
         guard let leaf = (try? X509Certificate.read(path, .certificate))?[0], !leaf.isIssued(by: certificate) else {
             return false
         }
         let authorities = (try? X509Certificate.read(ca, .authority)) ?? []
+        guard includingIntermediates else { return authorities.contains(where: leaf.isIssued) }
         let signers = ListSigners(authorities, and: (try? SecureFile.read(path, .certificate)) ?? [])
         return signers.all.contains { leaf.isIssued(by: $0.certificate) }
     }

@@ -49,7 +49,9 @@ struct AuthorityFolder {
     func issued() -> [Issued] { certificates(where: authority.hasIssued) }
 
     /// Those of the other authorities in the CA file, such as the one that is being replaced.
-    func issuedByOthers() -> [Issued] { certificates { authority.isOfOther(in: ca, $0) } }
+    func issuedByOthers(includingIntermediates: Bool = false) -> [Issued] {
+        certificates { authority.isOfOther(in: ca, $0, includingIntermediates: includingIntermediates) }
+    }
 
     /// Those with one of these serial numbers, unless this authority has used the same number.
     func issuedByOthers(serials: [String]) -> [Issued] {

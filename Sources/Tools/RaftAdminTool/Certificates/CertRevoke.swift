@@ -121,7 +121,10 @@ struct CertRevoke: AsyncParsableCommand {
     /// Fails if a certificate that was meant stays valid, because only its own authority can revoke it.
     private func checkOtherAuthorities(in folder: AuthorityFolder, holders: [String]) throws(Failure) {
         guard !holders.isEmpty || !serial.isEmpty else { return }
-        var meant = folder.issuedByOthers().filter { holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier) }
+        // A name means all its certificates. Naming a file has always succeeded beside a namesake from an intermediate.
+        var meant = folder.issuedByOthers(includingIntermediates: !name.isEmpty).filter {
+            holders.contains(where: $0.isHeld) && ($0.isReplaced || !earlier)
+        }
         if !serial.isEmpty { meant += folder.issuedByOthers(serials: serial) }
         var left: [AuthorityFolder.Issued] = []
         for issued in meant {
