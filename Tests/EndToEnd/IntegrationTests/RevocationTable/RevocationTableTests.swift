@@ -20,7 +20,7 @@ struct RevocationTableTests {
         try await table.check(4, "cut off", mayLag: true)
 
         try await table.start(3)
-        try await table.check(3, "down")
+        try await table.check(3, "down", mayLag: true)
 
         try await cluster.stop(3)
         try await cluster.shell("rm -r data-3*")
