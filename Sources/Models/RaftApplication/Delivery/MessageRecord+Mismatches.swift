@@ -16,7 +16,8 @@ extension MessageRecord {
     /// Compares senders, receivers, names and counts. Equal values may have different bytes, so those prove nothing.
     func mismatches(with computed: [Message]) -> [Mismatch] {
         guard !messages.elementsEqual(computed, by: { $0.bytes == $1.bytes }) else { return [] }
-        let (logged, own) = (messages.compactMap(Mismatch.init), computed.compactMap(Mismatch.init))
+        let logged = messages.compactMap(Mismatch.init)
+        let own = computed.compactMap(Mismatch.init)
         var surplus: [Mismatch: Int] = [:]
         for key in logged { surplus[key, default: 0] += 1 }
         for key in own { surplus[key, default: 0] -= 1 }

@@ -45,8 +45,10 @@ public struct TLSFiles: Hashable, Sendable {
 extension TLSFiles {
     package func resolved(in base: WorkingDirectory) -> TLSFiles {
         var files = self
-        (files.certificate, files.key) = (base.resolve(certificate), base.resolve(key))
-        (files.ca, files.crl) = (base.resolve(ca), crl.map(base.resolve))
+        files.certificate = base.resolve(certificate)
+        files.key = base.resolve(key)
+        files.ca = base.resolve(ca)
+        files.crl = crl.map(base.resolve)
         if let identities { files.identities?.path = base.resolve(identities.path) }
         return files
     }

@@ -68,8 +68,10 @@ package struct ProcessSettings: Sendable {
         keyValue.traces = keyValue.traces.map(base.resolve)
         if let folder = backup?.directory { backup?.directory = base.resolve(folder) }
         guard var peers = peerListener else { return }
-        (peers.certificate, peers.key) = (peers.certificate.map(base.resolve), peers.key.map(base.resolve))
-        (peers.ca, peers.crl) = (peers.ca.map(base.resolve), peers.crl.map(base.resolve))
+        peers.certificate = peers.certificate.map(base.resolve)
+        peers.key = peers.key.map(base.resolve)
+        peers.ca = peers.ca.map(base.resolve)
+        peers.crl = peers.crl.map(base.resolve)
         peerListener = peers
     }
 

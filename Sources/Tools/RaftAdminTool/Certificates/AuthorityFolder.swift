@@ -49,7 +49,7 @@ struct AuthorityFolder {
     func issued() -> [Issued] { certificates(where: authority.hasIssued) }
 
     /// Those of the other authorities in the CA file, such as the one that is being replaced.
-    func issuedByOthers(includingIntermediates: Bool = false) -> [Issued] {
+    func issuedByOthers(includingIntermediates: Bool) -> [Issued] {
         certificates { authority.isOfOther(in: ca, $0, includingIntermediates: includingIntermediates) }
     }
 
