@@ -127,9 +127,6 @@ public struct HostStatus: Hashable, Sendable {
 
     /// Why a group with these voters can elect no leader until somebody frees space; nil if that is not the reason.
     package func lackOfRoom(forVoters voters: [NodeID]) -> RaftError? {
-        let full = voters.filter(fullHosts.contains)
-        guard !full.isEmpty, full.count * 2 >= voters.count else { return nil }
-        return .quorumFull(
-            "the hosts \(full) cannot write, and the disk of host \(fullHosts[0]) is full; free some space")
+        RoomRules.refusal(voterSets: [voters], full: fullHosts, noun: "host")
     }
 }

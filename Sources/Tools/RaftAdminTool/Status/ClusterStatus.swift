@@ -32,9 +32,12 @@ package struct ClusterStatus: Hashable {
     /// The members whose state differs from that of the others, as reported by the leader.
     package var differing: [UInt64] { leading?.differingMembers.map(\.rawValue) ?? [] }
 
-    /// The broken links between the nodes that have answered.
+    /// The broken links between the nodes that have answered. A node with a full disk is silent on a sound network
+    /// too, because its answers to other members wait until it has stored their term.
     var brokenLinks: [BrokenLink] {
-        BrokenLink.among(nodes.compactMap(\.status).map { ($0.id, $0.links?.unreached ?? []) })
+        let statuses = nodes.compactMap(\.status)
+        let full = statuses.filter { $0.logShortage != nil }.map(\.id)
+        return BrokenLink.among(statuses.map { ($0.id, $0.links?.unreached ?? []) }).filter { !full.contains($0.to) }
     }
 
     /// The leader's answer.

@@ -1,31 +1,41 @@
-extension LeaderRules {
-    var hasFullPeer: Bool { progress.indices.contains { progress[$0].facts.isFull == true } }
+// Tells `RoomRules` what a leader knows about the disks of the voters.
 
-    /// The answer of a leader with a full disk. It tells clients to give up only if every voter that could take over has
-    /// said that its disk is full, too: a silent one may have room.
-    func refusal(of proposal: Proposal, for shortage: RaftError, _ state: borrowing NodeState) -> RaftError {
-        let text = "node \(state.me) leads but accepts no commands until its disk has room again: \(shortage.message)"
-        let configuration = state.membership.current
-        let mayHandOver = progress.contains { peer in
-            configuration?.isVoter(peer.peer) == true && !peer.isWitness && peer.facts.isFull != true
-        }
-        if mayHandOver || state.mayAdmitSoonWhenFull(proposal) { return RaftError(.outOfSpace, text) }
-        return .quorumFull("\(text); no other voter has room, so free some space")
+extension LeaderRules {
+    /// Whether this leader's disk is full, or a peer has said that its own is.
+    func knowsOfFullDisk(_ state: borrowing NodeState) -> Bool {
+        state.room.ofDisk != nil || progress.indices.contains { progress[$0].facts.isFull == true }
     }
 
-    /// The refusal of a leader that has room, if too many voters are full and behind to leave a quorum; otherwise nil. Such a
-    /// leader commits nothing, so it would not even notice that its own disk has filled.
-    func refusalForFullVoters(of proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
-        var full: [NodeID] = []
-        for at in progress.indices where progress[at].facts.isFull == true {
-            let peer = progress[at].peer
-            if progress[at].matchIndex < state.log.last.index, isInContact(peer, state) { full.append(peer) }
+    /// Why there is no room for a proposal; nil if it can be appended.
+    ///
+    /// A leader with room refuses too if its followers have none. It commits nothing then, so it would not even notice that
+    /// its own disk has filled.
+    func lackOfRoom(for proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
+        guard let shortage = state.room.ofDisk, !state.admitsWhenFull(proposal) else {
+            return proposal.kind == .blank ? nil : finalRefusal(of: proposal, state)
         }
-        guard !full.isEmpty, proposal.kind != .blank, !state.mayAdmitSoonWhenFull(proposal),
-            let voterSets = state.membership.current?.voterSets,
-            voterSets.contains(where: { $0.count(where: full.contains) * 2 >= $0.count })
-        else { return nil }
-        return .quorumFull(
-            "the disks of the nodes \(full) are full, and the other voters are no majority; free some space")
+        state.settings.reached(.proposalRefusedWhenFull)
+        let text = "node \(state.me) leads but accepts no commands until its disk has room again: \(shortage.message)"
+        guard let final = finalRefusal(of: proposal, state) else { return RaftError(.outOfSpace, text) }
+        return .quorumFull("\(text); \(final.message)")
+    }
+
+    private func finalRefusal(of proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
+        guard let configuration = state.membership.current, !state.mayAdmitSoonWhenFull(proposal) else { return nil }
+        let now = state.now
+        let patience = LinkWatch.patience(state.timing)
+        let silent = progress.filter { now - $0.contact.answeredAt >= patience }.map(\.peer)
+        let hasSuccessor = progress.contains { peer in
+            configuration.isVoter(peer.peer) && !peer.isWitness && peer.facts.isFull != true
+                && !silent.contains(peer.peer)
+        }
+        // While some leader takes writes, a full follower goes on until its segment of the log is full.
+        let canBeLed = state.room.ofDisk == nil || hasSuccessor
+        var full = canBeLed ? [] : [state.me]
+        for peer in progress where peer.facts.isFull == true && isInContact(peer.peer, state) {
+            if !canBeLed || peer.matchIndex < state.log.last.index { full.append(peer.peer) }
+        }
+        let noun = state.settings.environment.share == nil ? "node" : "host"
+        return RoomRules.refusal(voterSets: configuration.voterSets, full: full, silent: silent, noun: noun)
     }
 }

@@ -144,11 +144,7 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], state.notLeader()))
         } else if let trap = state.room.trap, !proposal.isNote {
             effects.add(.fail([proposal.call], trap))
-        } else if let shortage = state.room.ofDisk, !state.admitsWhenFull(proposal) {
-            state.settings.reached(.proposalRefusedWhenFull)
-            let error = refusal(of: proposal, for: shortage, state)
-            effects.add(.fail([proposal.call], error))
-        } else if hasFullPeer, let error = refusalForFullVoters(of: proposal, state) {
+        } else if knowsOfFullDisk(state), let error = lackOfRoom(for: proposal, state) {
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             proposals.byteCount + gatheredBytes + bytes > limit,
@@ -171,7 +167,7 @@ struct LeaderRules: RoleRules {
 
     private func isShortOfRoom(for bytes: Int, _ state: borrowing NodeState) -> Bool {
         let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes)
-        return proposals.byteCount + gatheredBytes + bytes > limit || state.room.ofDisk != nil || hasFullPeer
+        return proposals.byteCount + gatheredBytes + bytes > limit || knowsOfFullDisk(state)
     }
 
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
