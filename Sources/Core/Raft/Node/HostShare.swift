@@ -40,6 +40,8 @@ package final class HostConditions: @unchecked Sendable {
     package var serviceVersions: [NodeID: UInt32] = [:]
     /// The shortest round trip of the last minutes to each host that can be reached; zero while too few are measured.
     package var roundTrips: [NodeID: Duration] = [:]
+    /// The hosts that each other host cannot call, as of its last beat.
+    package var unreachableHosts: [NodeID: [NodeID]] = [:]
 
     package init() {}
 }
@@ -116,6 +118,8 @@ package final class HostShare: @unchecked Sendable {
     }
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
+
+    func unreachableHosts(from host: NodeID) -> [NodeID]? { conditions.unreachableHosts[host] }
 
     /// A host measures far more round trips than one of its groups, which may never have seen a quiet moment.
     func isNear(_ host: NodeID) -> Bool {

@@ -127,6 +127,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         connections.tick(hasElections: elections.hasBacklog)
         context.conditions.timeoutPercentage = connections.timers.percentage
         context.conditions.roundTrips = connections.beat.roundTrips
+        context.conditions.unreachableHosts = connections.peers.compactMapValues { $0.beat?.unreachable }
         if connections.hasPaused { inventory.send(.processPaused) }
         elections.send(.tick)
         deletedNames.send(.tick)

@@ -11,11 +11,9 @@ struct BalanceRules {
         /// Lower is better: 0 in a zone for leaders, 1 in another one, 2 when draining.
         let rank: Int
         var leaderCount: Int
-        let unreachable: [NodeID]
 
         init(_ id: NodeID, _ beat: HostBeat, leaderZones: Set<String>) {
             self.id = id
-            unreachable = beat.unreachable
             let isInZone = leaderZones.isEmpty || beat.zone.map(leaderZones.contains) == true
             rank = beat.isDraining ? 2 : isInZone ? 0 : 1
             leaderCount = min(beat.leaderCount, 1 << 30)
@@ -78,7 +76,7 @@ struct BalanceRules {
         guard isDraining || !voters.contains(where: { configuration.preference(of: $0) == .preferred })
         else { return nil }
         let able = status.peers.filter {
-            $0.isReachable && $0.steadyFor != nil && configuration.preference(of: $0.id) != .never
+            $0.isReachable && $0.steadyFor != nil && !$0.lacksMajority && configuration.preference(of: $0.id) != .never
         }
         let unwell = able.filter { $0.wouldLeadWorse || $0.stall != nil }.map(\.id) + status.differingMembers
         return successor(among: able.map(\.id), unwell: unwell, voters: voters)
@@ -88,10 +86,7 @@ struct BalanceRules {
     mutating func successor(among able: [NodeID], unwell: [NodeID], voters: [NodeID]) -> NodeID? {
         let distances = knownDistances[voters] ?? QuorumDistances(of: voters, links.current)
         knownDistances[voters] = distances
-        let fit = others.filter { host in
-            able.contains(host.id) && voters.contains(host.id)
-                && voters.count(where: host.unreachable.contains) * 2 < voters.count
-        }
+        let fit = others.filter { able.contains($0.id) && voters.contains($0.id) }
         guard let rank = fit.map(\.rank).min() else { return nil }
         let best = fit.filter { $0.rank == rank }
         var targets: [Host] = []

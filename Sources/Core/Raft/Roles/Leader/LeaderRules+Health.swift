@@ -19,6 +19,7 @@ extension LeaderRules {
                 progress[at].presence.laggedAt = state.now
             }
             if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
+            progress[at].presence.cutOffSince = lacksMajority(peer, state) ? peer.presence.cutOffSince ?? state.now : nil
         }
     }
 
@@ -146,6 +147,7 @@ extension LeaderRules {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
             shown.wouldLeadWorse = wouldLeadWorse(peer, state)
+            shown.lacksMajority = lacksMajority(peer, state)
             return shown
         }
         if let configuration = state.membership.current {

@@ -35,6 +35,32 @@ extension LeaderRules {
         return missing
     }
 
+    /// The members that a peer is not known to reach. Hosts test their links once for all groups.
+    func missingPeers(of peer: Progress, _ state: borrowing NodeState) -> [NodeID]? {
+        peer.facts.missingPeers ?? state.settings.environment.share?.unreachableHosts(from: peer.peer)
+    }
+
+    /// Whether a peer could not be elected by what it has last said about its links. Some may only be untested.
+    func lacksMajority(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        guard let missing = missingPeers(of: peer, state), !missing.isEmpty,
+            let configuration = state.membership.current
+        else { return false }
+        return !VoterQuorum(configuration).isReached { !missing.contains($0) }
+    }
+
+    /// Whether that has lasted for so long that the links are broken.
+    func isCutOff(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        guard let since = peer.presence.cutOffSince, lacksMajority(peer, state) else { return false }
+        return state.now - since >= LinkWatch.patience(state.timing)
+    }
+
+    /// Whether a handover that nobody has asked for waits, because the peer may be cut off. An earlier release never reports
+    /// its links, so the wait for the first report is limited.
+    func doubtsLinks(of peer: Progress, _ state: borrowing NodeState) -> Bool {
+        guard peer.facts.missingPeers == nil, LinkWatch.peers(state) != nil else { return lacksMajority(peer, state) }
+        return state.now - leadership.since < state.timing.electionTimeout.lowerBound
+    }
+
     /// How many more voters a peer reaches than this leader; 0 if it does not report its links.
     private func gain(ofLeader peer: Progress, _ state: borrowing NodeState) -> Int {
         guard let missing = peer.facts.missingPeers, let voters = state.membership.current?.voters else { return 0 }

@@ -13,7 +13,7 @@ extension LeaderRules {
             effects.add(.fail([call], refusal))
             return
         }
-        guard let target = requestedTarget ?? fittestSuccessor(state) else { return }
+        guard let target = requestedTarget ?? defaultTarget(state) else { return }
         pass(to: target, .asked, call, state, &effects)
     }
 
@@ -60,10 +60,10 @@ extension LeaderRules {
             )
         }
         guard let target = requestedTarget else {
-            guard fittestSuccessor(state) == nil else { return nil }
+            guard defaultTarget(state) == nil else { return nil }
             return RaftError(
                 .noSuccessor,
-                "no other voter can take over leadership: none that may lead answers and is near the end of the log; the status of node \(state.me) shows why"
+                "no other voter can take over leadership: none that may lead answers, is near the end of the log, reaches a majority and accepts commands; the status of node \(state.me) shows why"
             )
         }
         guard configuration.contains(target) else {
@@ -80,21 +80,31 @@ extension LeaderRules {
             return RaftError(.mayNotLead, "node \(target) is marked never to lead; change its preference first")
         }
         guard let at = position(of: target) else { return nil }
-        if progress[at].facts.isFull == true, state.logShortage == nil {
-            return RaftError(
-                .outOfSpace,
-                "the disk of node \(target) is full, so it could not accept commands; make room there first")
-        }
-        if progress[at].facts.isTrapped, state.logShortage == nil {
-            // Clients repeat a call with this code, and the wait or the hang may soon be over.
-            return RaftError(
-                .overloaded,
-                "the program of node \(target) has trapped or hangs, so it could not accept commands; see `raft held list`"
-            )
-        }
-        return unfitness(toLead: progress[at], state)
+        return refusalOfCommands(by: progress[at], state) ?? unfitness(toLead: progress[at], state)
     }
 
+    /// The target of a request that names none.
+    private func defaultTarget(_ state: borrowing NodeState) -> NodeID? {
+        fittestSuccessor(state) { refusalOfCommands(by: $0, state) == nil }
+    }
+
+    /// Why a peer would refuse the commands that this leader accepts.
+    private func refusalOfCommands(by peer: Progress, _ state: borrowing NodeState) -> RaftError? {
+        guard state.logShortage == nil else { return nil }
+        if peer.facts.isFull == true {
+            return RaftError(
+                .outOfSpace,
+                "the disk of node \(peer.peer) is full, so it could not accept commands; make room there first")
+        }
+        guard peer.facts.isTrapped else { return nil }
+        // Clients repeat a call with this code, and the wait or the hang may soon be over.
+        return RaftError(
+            .overloaded,
+            "the program of node \(peer.peer) has trapped or hangs, so it could not accept commands; see `raft held list`"
+        )
+    }
+
+    /// Why a voter cannot take over now. Every handover asks this, whatever its cause.
     private func unfitness(toLead peer: Progress, _ state: borrowing NodeState) -> RaftError? {
         if isOutvoted(peer.peer, state) {
             return RaftError(
@@ -113,6 +123,13 @@ extension LeaderRules {
         if silence >= state.timing.electionTimeout.lowerBound {
             return RaftError(
                 .targetSilent, "node \(peer.peer) has not answered for \(silence); check whether it is running")
+        }
+        if isCutOff(peer, state) {
+            let missing = missingPeers(of: peer, state) ?? []
+            return RaftError(
+                .mayNotLead,
+                "node \(peer.peer) does not reach the members \(missing), so no majority could elect it; repair the network, or choose another voter"
+            )
         }
         if case .snapshot = peer.state {
             return RaftError(.targetLags, "node \(peer.peer) is receiving a snapshot; wait until that is complete")
@@ -238,7 +255,7 @@ extension LeaderRules {
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
             (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
-                && !(cause == .isPreferred && wouldLeadWorse(peer, state))
+                && !(cause == .isPreferred && wouldLeadWorse(peer, state)) && !doubtsLinks(of: peer, state)
         }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }

@@ -14,6 +14,8 @@ struct Presence: Sendable {
     var laggedAt: Instant?
     /// Since when it has been of no use as a voter, without being steady for long in between.
     var failingSince: Instant?
+    /// Since when it has not been known to reach a majority of the voters.
+    var cutOffSince: Instant?
 
     init(now: Instant) { advancedAt = now }
 
