@@ -101,9 +101,11 @@ extension LeaderRules {
     private func couldCommitAlone(_ reports: [NodeID: [NodeID]], _ copies: DataCopies) -> Bool {
         progress.contains { peer in
             let id = peer.peer
-            guard let reached = reports[id], reached.contains(id), copies.keepsData(id), copies.isAbsent(id),
-                !peer.facts.declinesLeadership
+            guard let reached = reports[id], reached.contains(id), copies.keepsData(id), copies.isAbsent(id)
             else { return false }
+            // Only faster writes end the report of a slow disk, and none arrives. So that report only delays.
+            let idleTime = copies.now - peer.presence.advancedAt
+            if peer.facts.declinesLeadership, idleTime < ReachProbe.stallMemory { return false }
             // A snapshot may take long, and would begin again under another leader.
             if case .snapshot = peer.state { return false }
             // If the voter's own disk hangs, the others do not report it as reached.
