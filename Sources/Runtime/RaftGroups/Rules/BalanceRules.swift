@@ -84,7 +84,7 @@ struct BalanceRules {
 
     /// - Parameter unwell: the members that would pass the leadership on again, because of their disk or their state.
     mutating func successor(among able: [NodeID], unwell: [NodeID], voters: [NodeID]) -> NodeID? {
-        let distances = knownDistances[voters] ?? QuorumDistances(of: voters, links.current)
+        let distances = knownDistances[voters] ?? links.current.distances(of: voters)
         knownDistances[voters] = distances
         let fit = others.filter { able.contains($0.id) && voters.contains($0.id) }
         guard let rank = fit.map(\.rank).min() else { return nil }
@@ -114,9 +114,16 @@ struct BalanceRules {
         guard !distances.isMeasuring else { return [] }
         let linked = equals.filter { !links.doubtful.separates($0.id, fromAnyOf: voters) }
         let near = distances.nearest(of: linked + [own]).filter { $0.id != own.id }
-        if distances.isFar(own, comparedWith: near) { return near }
+        if distances.isFar(own.id, comparedWith: near.map(\.id)) { return near }
         // Hosts that the network rules out lead nothing, and would lower the mean below what the others can reach.
         let share = near.count == equals.count ? share : Share(of: own, beside: near)
         return near.filter { share.allowsMove(from: own, to: $0) }
+    }
+}
+
+extension QuorumDistances {
+    fileprivate func nearest(of hosts: [BalanceRules.Host]) -> [BalanceRules.Host] {
+        let ids = hosts.map(\.id)
+        return hosts.filter { isNear($0.id, comparedWith: ids) }
     }
 }

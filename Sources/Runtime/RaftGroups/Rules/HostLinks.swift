@@ -27,23 +27,9 @@ struct HostLinks {
     /// Whether all of these hosts that are heard report round trips, as they do from 0.6.0 on.
     func areReported(by hosts: [NodeID]) -> Bool { !hosts.contains { beats[$0]?.roundTrips.isEmpty == true } }
 
-    /// Whether a connection between two of these hosts is too new to have a round trip.
-    func isMeasuring(among hosts: [NodeID]) -> Bool {
-        hosts.contains { one in hosts.contains { reaches(from: one, to: $0) && roundTrip(one, $0) == nil } }
-    }
-
     var longestRoundTrip: Duration { beats.values.flatMap(\.roundTrips.values).max() ?? .zero }
 
-    /// How long a commit would wait for the network with this leader; nil if too few round trips are known.
-    func roundTripToQuorum(from leader: NodeID, of voters: [NodeID]) -> Duration? {
-        let times = voters.compactMap { $0 == leader ? Duration.zero : roundTrip(leader, $0) }
-        return times.sorted().dropFirst(voters.count / 2).first
-    }
-
-    /// The lower of what the two ends report, so that all hosts use the same value.
-    func roundTrip(_ one: NodeID, _ other: NodeID) -> Duration? {
-        [beats[one]?.roundTrips[other], beats[other]?.roundTrips[one]].compactMap { $0 }.filter { $0 > .zero }.min()
-    }
+    func distances(of voters: [NodeID]) -> QuorumDistances { QuorumDistances(of: voters) { beats[$0]?.roundTrips } }
 }
 
 extension Set<BrokenLink> {
