@@ -2348,7 +2348,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[23] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[25] =
 {
   {
     "term",
@@ -2543,6 +2543,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "measured_peers",
+    17,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Peer__V1__HeartbeatReply, n_measured_peers),
+    offsetof(Raft__Peer__V1__HeartbeatReply, measured_peers),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "round_trip_microseconds",
+    18,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Raft__Peer__V1__HeartbeatReply, n_round_trip_microseconds),
+    offsetof(Raft__Peer__V1__HeartbeatReply, round_trip_microseconds),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2628,39 +2652,41 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  18,   /* field[18] = capacity */
-  19,   /* field[19] = coded_digest_index */
+  20,   /* field[20] = capacity */
+  21,   /* field[21] = coded_digest_index */
   14,   /* field[14] = declines_leadership */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  20,   /* field[20] = digest_scope */
+  22,   /* field[22] = digest_scope */
   13,   /* field[13] = has_missing_peers */
-  17,   /* field[17] = is_backlogged */
+  19,   /* field[19] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   15,   /* field[15] = is_trapped */
   10,   /* field[10] = is_witness */
   4,   /* field[4] = mark */
+  16,   /* field[16] = measured_peers */
   12,   /* field[12] = missing_peers */
-  16,   /* field[16] = needed_state */
-  22,   /* field[22] = pause_milliseconds */
+  18,   /* field[18] = needed_state */
+  24,   /* field[24] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
+  17,   /* field[17] = round_trip_microseconds */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  21,   /* field[21] = wall_clock */
+  23,   /* field[23] = wall_clock */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
 {
   { 1, 0 },
-  { 40, 16 },
-  { 50, 17 },
-  { 80, 19 },
-  { 85, 21 },
-  { 175, 22 },
-  { 0, 23 }
+  { 40, 18 },
+  { 50, 19 },
+  { 80, 21 },
+  { 85, 23 },
+  { 175, 24 },
+  { 0, 25 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2670,14 +2696,14 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  23,
+  25,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   6,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__timeout_now_request__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__peer__v1__timeout_now_request__field_descriptors[5] =
 {
   {
     "term",
@@ -2727,8 +2753,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__timeout_now_request__field
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_requested",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__TimeoutNowRequest, is_requested),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__timeout_now_request__field_indices_by_name[] = {
+  4,   /* field[4] = is_requested */
   3,   /* field[3] = last_log_index */
   2,   /* field[2] = last_log_term */
   1,   /* field[1] = leader */
@@ -2737,7 +2776,7 @@ static const unsigned raft__peer__v1__timeout_now_request__field_indices_by_name
 static const ProtobufCIntRange raft__peer__v1__timeout_now_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__timeout_now_request__descriptor =
 {
@@ -2747,7 +2786,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__timeout_now_request__descriptor
   "Raft__Peer__V1__TimeoutNowRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__TimeoutNowRequest),
-  4,
+  5,
   raft__peer__v1__timeout_now_request__field_descriptors,
   raft__peer__v1__timeout_now_request__field_indices_by_name,
   1,  raft__peer__v1__timeout_now_request__number_ranges,

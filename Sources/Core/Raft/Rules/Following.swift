@@ -295,7 +295,10 @@ enum Following {
         if state.settings.environment.share == nil, state.isVoter {
             var watch = state.linkWatch
             watch.heard(request, state, &effects)
-            if request.missingLinks != nil { reply.missingPeers = watch.links?.missing }
+            if request.missingLinks != nil {
+                reply.missingPeers = watch.links?.missing
+                reply.roundTrips = watch.roundTrips
+            }
             state.linkWatch = watch
         }
         if request.asksWhoIsReached, state.isVoter {

@@ -245,6 +245,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     public var reached: [NodeID] = []
     /// The sender's ``MemberLinks/missing``. Nil unless it watches its links, and the heartbeat has told of the others.
     package var missingPeers: [NodeID]?
+    /// The sender's round trips. They accompany ``missingPeers`` from 0.7.0 on.
+    package var roundTrips = QuorumDistances.Report()
     /// Whether the sender's disk is slow, or its entries were not stored when it last led.
     package var declinesLeadership = false
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
@@ -273,6 +275,8 @@ public struct TimeoutNowRequest: Hashable, Sendable {
     public var term: Term
     public var leader: NodeID
     public var lastLog: LogID
+    /// Whether an operator or a program has asked for this transfer.
+    package var isRequested = false
     public init(term: Term, leader: NodeID, lastLog: LogID) {
         self.term = term
         self.leader = leader

@@ -475,10 +475,18 @@ struct  Raft__Peer__V1__HeartbeatReply
    * Whether the node's disk is slow, or its entries were not stored when it last led.
    */
   protobuf_c_boolean declines_leadership;
+  /*
+   * With has_missing_peers: the members that the node tests and whose links are not broken, and the shortest recent round trip
+   * to each, or 0 until that is measured. Empty before 0.7.0.
+   */
+  size_t n_measured_peers;
+  uint64_t *measured_peers;
+  size_t n_round_trip_microseconds;
+  uint32_t *round_trip_microseconds;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest
@@ -488,10 +496,14 @@ struct  Raft__Peer__V1__TimeoutNowRequest
   uint64_t leader;
   uint64_t last_log_term;
   uint64_t last_log_index;
+  /*
+   * Whether an operator or a program has asked for the transfer. The new leader then stays, however far it is from a quorum.
+   */
+  protobuf_c_boolean is_requested;
 };
 #define RAFT__PEER__V1__TIMEOUT_NOW_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__timeout_now_request__descriptor) \
-    , 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__ReadIndexRequest

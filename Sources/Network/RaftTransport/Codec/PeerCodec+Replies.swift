@@ -74,7 +74,7 @@ extension PeerCodec {
                     missing.withUnsafeMutableBufferPointer { missing in
                         body.missing_peers = missing.baseAddress
                         body.n_missing_peers = missing.count
-                        pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT, to: &bytes)
+                        pack(body, adding: heartbeat.roundTrips, to: &bytes)
                     }
                 }
             }
@@ -106,6 +106,35 @@ extension PeerCodec {
             pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX, to: &bytes)
         case .forward(let forward): encode(forward, to: &bytes)
         }
+    }
+
+    private static func pack(
+        _ body: Raft__Peer__V1__HeartbeatReply, adding roundTrips: QuorumDistances.Report, to bytes: inout [UInt8]
+    ) {
+        var body = body
+        let sorted = roundTrips.sorted { $0.key < $1.key }
+        var peers = sorted.map(\.key.rawValue)
+        var times = sorted.map { UInt32(clamping: $0.value.wholeNanoseconds / 1000) }
+        peers.withUnsafeMutableBufferPointer { peers in
+            times.withUnsafeMutableBufferPointer { times in
+                body.measured_peers = peers.baseAddress
+                body.n_measured_peers = peers.count
+                body.round_trip_microseconds = times.baseAddress
+                body.n_round_trip_microseconds = times.count
+                pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_HEARTBEAT, to: &bytes)
+            }
+        }
+    }
+
+    private static func roundTrips(in body: Raft__Peer__V1__HeartbeatReply) throws(RPCStatus) -> QuorumDistances.Report {
+        let peers = UnsafeBufferPointer(start: body.measured_peers, count: body.n_measured_peers)
+        let times = UnsafeBufferPointer(start: body.round_trip_microseconds, count: body.n_round_trip_microseconds)
+        guard peers.count == times.count, peers.count <= ClusterConfiguration.maximumMemberCount else {
+            throw refuse("round trips")
+        }
+        var report = QuorumDistances.Report()
+        for (peer, time) in zip(peers, times) { report[NodeID(peer)] = .microseconds(time) }
+        return report
     }
 
     /// Appends a `PeerReply` around the generated message `body`.
@@ -187,6 +216,7 @@ extension PeerCodec {
                     }
                     reply.missingPeers = missing.map { NodeID($0) }
                 }
+                reply.roundTrips = try roundTrips(in: body)
                 return .heartbeat(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }

@@ -112,6 +112,7 @@ package enum PeerCodec {
             body.leader = timeout.leader.rawValue
             body.last_log_term = timeout.lastLog.term.rawValue
             body.last_log_index = timeout.lastLog.index.rawValue
+            body.is_requested = timeout.isRequested ? 1 : 0
             pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW, to: &bytes)
         case .readIndex(let question):
             var body = Raft__Peer__V1__ReadIndexRequest()
@@ -242,10 +243,11 @@ package enum PeerCodec {
                 return .heartbeat(heartbeat)
             case RAFT__PEER__V1__PEER_REQUEST__BODY_TIMEOUT_NOW:
                 guard let body = envelope.pointee.timeout_now?.pointee else { throw refuse("no body") }
-                return .timeoutNow(
-                    TimeoutNowRequest(
-                        term: Term(body.term), leader: try node(body.leader),
-                        lastLog: logID(body.last_log_term, body.last_log_index)))
+                var request = TimeoutNowRequest(
+                    term: Term(body.term), leader: try node(body.leader),
+                    lastLog: logID(body.last_log_term, body.last_log_index))
+                request.isRequested = body.is_requested != 0
+                return .timeoutNow(request)
             case RAFT__PEER__V1__PEER_REQUEST__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }
                 var question = ReadIndexRequest(

@@ -26,7 +26,7 @@ extension FollowerRules {
         if case .reply(.readIndex(let reply), let from) = message {
             // Its term is ignored. A member that is cut off from the leader must not depose it this way.
             if LinkWatch.isAnswer(reply) {
-                state.linkWatch.noteAnswer(from: from)
+                state.linkWatch.note(reply, from: from, now: state.now)
                 state.unreachable.recordContact(from)
                 return .stay
             }
@@ -55,7 +55,9 @@ extension FollowerRules {
             if Voting.answer(request, path, &state, &effects) { state.resetElectionTimer() }
             return .stay
         case .request(.timeoutNow(let request), _):
-            return timeoutNow(request, state)
+            let transition = timeoutNow(request, state)
+            if transition != .stay, request.isRequested { state.chosenTerm = state.currentTerm.next }
+            return transition
         case .connectionBroke(let peer):
             guard let suspicion = Suspicion(of: peer, state) else { return .stay }
             earlyPreVotes.suspicion = suspicion

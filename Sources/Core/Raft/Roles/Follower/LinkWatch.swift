@@ -1,5 +1,5 @@
-/// Finds out all the time which members a follower reaches. Otherwise a broken link between two followers would show only
-/// when they have to elect a leader.
+/// Finds out all the time which members a follower reaches, and how far away they are. Otherwise a broken link between two
+/// followers would show only when they have to elect a leader.
 ///
 /// Once per second it sends each a request for a read index in term 0, on the link that a request for a vote would take.
 /// Every release refuses that at once in every role. Unlike ``ReachProbe`` it tests only the network, and not the disks.
@@ -10,10 +10,14 @@ struct LinkWatch: Sendable {
         let peer: NodeID
         var condition = Condition.untested
         var unansweredSince: Instant?
+        var roundTrip = ShortestRoundTrip(countPerPeriod: 300)
     }
 
     private var tested: [Link] = []
     private var nextRound = Instant.zero
+    /// The id of the requests of the latest round, and when they were sent.
+    private var roundID = LinkWatch.ids.lowerBound
+    private var askedAt = Instant.zero
     private var membershipChangeCount = 0
     /// The latest ``HeartbeatRequest/missingLinks``, and the term of that leader.
     private var told: [BrokenLink]?
@@ -23,8 +27,8 @@ struct LinkWatch: Sendable {
     /// How long a link may be silent before a follower reports it as broken. One lost request is not enough. It does not
     /// depend on the follower's timers, because the leader must know how old a report can be.
     private static let silenceLimit = interval * 2
-    /// Requests for real reads have random ids.
-    private static let id: UInt64 = 1
+    /// Rounds take these in turn, so that a late answer does not pass for a quick one. Requests for real reads have random ids.
+    private static let ids: ClosedRange<UInt64> = 1...1024
     /// The links grow with the square of this number.
     private static let maximumMemberCount = 15
 
@@ -53,6 +57,12 @@ struct LinkWatch: Sendable {
         return MemberLinks(reached: peers(.working), unreached: peers(.broken), untested: peers(.untested))
     }
 
+    var roundTrips: QuorumDistances.Report {
+        var report = QuorumDistances.Report()
+        for link in tested where link.condition != .broken { report[link.peer] = link.roundTrip.value ?? .zero }
+        return report
+    }
+
     func missingLinks(in term: Term) -> [BrokenLink]? { toldTerm == term ? told : nil }
 
     /// Begins a round if one is due. Heartbeats drive it, so that it needs no timer.
@@ -63,20 +73,27 @@ struct LinkWatch: Sendable {
         }
         guard state.now >= nextRound || membershipChangeCount != state.membership.changeCount else { return }
         nextRound = state.now + Self.interval
+        roundID = roundID % Self.ids.upperBound + 1
+        askedAt = state.now
         membershipChangeCount = state.membership.changeCount
         tested = (Self.peers(state) ?? []).map { peer in tested.first { $0.peer == peer } ?? Link(peer: peer) }
         for at in tested.indices {
             let since = tested[at].unansweredSince ?? state.now
             tested[at].unansweredSince = since
-            if state.now - since >= Self.silenceLimit { tested[at].condition = .broken }
-            effects.add(.askReadIndex(tested[at].peer, ReadIndexRequest(term: 0, asker: state.me, id: Self.id)))
+            if state.now - since >= Self.silenceLimit {
+                // The peer may return in another place, so the measurement begins again.
+                tested[at] = Link(peer: tested[at].peer, condition: .broken, unansweredSince: since)
+            }
+            effects.add(.askReadIndex(tested[at].peer, ReadIndexRequest(term: 0, asker: state.me, id: roundID)))
         }
     }
 
-    static func isAnswer(_ reply: ReadIndexReply) -> Bool { reply.id == id && reply.index == nil }
+    static func isAnswer(_ reply: ReadIndexReply) -> Bool { ids.contains(reply.id) && reply.index == nil }
 
-    mutating func noteAnswer(from peer: NodeID) {
+    mutating func note(_ reply: ReadIndexReply, from peer: NodeID, now: Instant) {
         guard let at = tested.firstIndex(where: { $0.peer == peer }) else { return }
-        tested[at] = Link(peer: peer, condition: .working)
+        tested[at].condition = .working
+        tested[at].unansweredSince = nil
+        if reply.id == roundID { tested[at].roundTrip.note(now - askedAt) }
     }
 }

@@ -33,6 +33,7 @@ extension LeaderRules {
             case .isTrapped: ", because the program of this node has trapped or hangs"
             case .lacksCopies: ", which reaches enough members for the copies of each write"
             case .reachesMore: ", which reaches more voters"
+            case .isNearer: ", which is nearer to a quorum"
             case .isSlow: ", whose disk is faster"
             case .lacksSnapshot: ", because this node cannot make a snapshot for a member that needs one"
             case .differs: ", because the state of this node differs from that of most members"
@@ -229,13 +230,15 @@ extension LeaderRules {
         case .ordinary:
             guard state.now - max(leadership.failedAt ?? .zero, leadership.since) >= settings.preferenceInterval
             else { return }
-            let (now, configuration) = (state.now, state.membership.current)
-            passIfPossible(.isPreferred, state, &effects) { peer in
-                configuration?.preference(of: peer.peer) == .preferred && !peer.facts.refusesCommands
-                    && peer.contact.isSteady(state)
-                    && peer.presence.laggedAt.map { now - $0 >= settings.steadyInterval } ?? true
-            }
+            let preferred = successors(state) { $0 == .preferred }.filter { isWorthATransfer($0, state) }.map(\.peer)
+            passIfPossible(.isPreferred, state, &effects) { preferred.contains($0.peer) }
         }
+    }
+
+    /// Whether a peer would keep the leadership, so that a preference or a shorter distance justifies a transfer to it.
+    func isWorthATransfer(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        if let laggedAt = peer.presence.laggedAt, state.now - laggedAt < state.settings.steadyInterval { return false }
+        return !peer.facts.refusesCommands && peer.contact.isSteady(state) && !wouldLeadWorse(peer, state)
     }
 
     /// Starts an automatic transfer to the best of the wanted voters, once it is known to reach enough zones.
@@ -255,7 +258,7 @@ extension LeaderRules {
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
             (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
-                && !(cause == .isPreferred && wouldLeadWorse(peer, state)) && !doubtsLinks(of: peer, state)
+                && !doubtsLinks(of: peer, state)
         }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }
@@ -278,7 +281,8 @@ extension LeaderRules {
     mutating func sendTimeoutNow(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
         guard let stream = progress[at].stream else { return }
         endLease(state)
-        let request = TimeoutNowRequest(term: state.currentTerm, leader: state.me, lastLog: state.log.last)
+        var request = TimeoutNowRequest(term: state.currentTerm, leader: state.me, lastLog: state.log.last)
+        request.isRequested = transfer?.cause == .asked
         effects.add(.timeoutNow(progress[at].peer, stream, request))
     }
 
@@ -299,7 +303,7 @@ extension LeaderRules {
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
         switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .isTrapped, .lacksCopies, .reachesMore, .isSlow, .differs,
+        case .neverLeads, .isPreferred, .isFull, .isTrapped, .lacksCopies, .reachesMore, .isNearer, .isSlow, .differs,
             .lacksSnapshot:
             leadership.failedAt = state.now
         case .asked, .stopping: break

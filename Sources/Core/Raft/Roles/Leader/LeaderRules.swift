@@ -266,6 +266,7 @@ struct LeaderRules: RoleRules {
         renewRequestOfPushes(&state)
         transferToPreferred(state, &effects)
         transferToBetterConnected(&state, &effects)
+        transferToNearer(state, &effects)
         state.compareState(&effects)
         return .stay
     }

@@ -17,6 +17,8 @@ struct LeadershipTransfer: Sendable {
         case lacksCopies
         /// The target reaches more voters than this node.
         case reachesMore
+        /// This node is far from a quorum, and the target is near one.
+        case isNearer
         /// This node's disk is slow, and a quorum has fast ones.
         case isSlow
         /// This node's state differs from that of most members.
@@ -44,6 +46,8 @@ struct LeadershipWork: Sendable {
     var failedAt: Instant?
     /// Since when another voter has reached more voters than this leader.
     var worseConnectedSince: Instant?
+    /// Since when another voter has been much nearer to a quorum than this leader.
+    var farSince: Instant?
     /// Why each learner that is ready could not be promoted, so that each reason is logged once.
     var unpromoted: [(learner: NodeID, reason: String)] = []
     /// Whether the log has said that acknowledged writes are on fewer disks than usual.

@@ -51,6 +51,8 @@ struct NodeState: ~Copyable, Sendable {
     var reach = ReachProbe()
     var linkWatch = LinkWatch()
     var resignations = Resignations()
+    /// The term for which an operator or a program has chosen this node as leader.
+    var chosenTerm: Term?
     /// The term in which this node's leader, which may be itself, has said that it rests; see ``Rest``.
     var restTerm: Term?
     var electionTimer = ElectionTimer()

@@ -75,7 +75,10 @@ extension LeaderRules {
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
             progress[at].facts.declinesLeadership = reply.declinesLeadership
-            if let missing = reply.missingPeers { progress[at].facts.missingPeers = missing }
+            if let missing = reply.missingPeers {
+                progress[at].facts.missingPeers = missing
+                progress[at].facts.roundTrips = reply.roundTrips
+            }
             hasNewRound = true
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):

@@ -20,6 +20,7 @@ struct PeerFacts: Sendable {
     var isTrapped = false
     var isBacklogged = false
     var missingPeers: [NodeID]?
+    var roundTrips = QuorumDistances.Report()
     var declinesLeadership = false
     var pauseMilliseconds: UInt16 = 0
     var capacity: UInt64 = 0
@@ -39,5 +40,6 @@ struct PeerFacts: Sendable {
         self.versions = versions
         question = nil
         missingPeers = nil
+        roundTrips = [:]
     }
 }
