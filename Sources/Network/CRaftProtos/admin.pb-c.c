@@ -6202,7 +6202,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[15] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[16] =
 {
   {
     "group",
@@ -6384,6 +6384,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "recorded_zone",
+    22,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, recorded_zone),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
@@ -6398,6 +6410,7 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   10,   /* field[10] = moving_from */
   13,   /* field[13] = only_holds */
   7,   /* field[7] = problem */
+  15,   /* field[15] = recorded_zone */
   1,   /* field[1] = role */
   2,   /* field[2] = term */
   5,   /* field[5] = voters */
@@ -6406,7 +6419,7 @@ static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 20, 13 },
-  { 0, 15 }
+  { 0, 16 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6416,7 +6429,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  15,
+  16,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   2,  raft__admin__v1__replica__number_ranges,

@@ -282,7 +282,7 @@ enum Following {
             term: state.currentTerm, stream: request.stream, round: request.round, isRejected: false,
             mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: isFull,
             digest: state.digests.newest,
-            zone: state.membership.current?.zone(of: state.me) == nil ? state.settings.zone : nil,
+            zone: state.unrecordedZone,
             takesPassedOn: path.isReusable)
         reply.isWitness = state.settings.environment.isWitness
         reply.isTrapped = isTrapped

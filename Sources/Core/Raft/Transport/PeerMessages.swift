@@ -235,7 +235,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var capacity: UInt64 = 0
     /// The newest digest of the sender's state, or nil if it has none.
     public var digest: StateDigest?
-    /// The sender's zone, as long as its configuration has none for it.
+    /// The sender's zone, as long as its configuration has none for it. On a host, also while that has another one.
     public var zone: String?
     /// Whether the leader's entries may come through a relay in the sender's zone.
     public var takesPassedOn: Bool

@@ -428,7 +428,7 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   uint32_t digest_scope;
   /*
-   * The node's zone, as long as the configuration has none for it.
+   * The node's zone, as long as the configuration has none for it. On a host, also while that has another one.
    */
   char *zone;
   /*

@@ -106,6 +106,8 @@ package struct GroupList: Hashable, MappedMessage {
         /// Whether it waits before an entry, or cannot start, because its program has trapped.
         package var isTrapped = false
         package var durableZones: UInt64 = 0
+        /// The zone that its group records for it. Nil before 0.7.0.
+        package var recordedZone: String?
 
         package init(of group: String) { self.group = group }
     }
@@ -240,5 +242,6 @@ extension GroupList.Replica: MappedMessage {
         field(&onlyHolds, &message.only_holds)
         field(&isTrapped, &message.is_trapped)
         field(&durableZones, &message.durable_zones)
+        field(&recordedZone, &message.recorded_zone)
     }
 }

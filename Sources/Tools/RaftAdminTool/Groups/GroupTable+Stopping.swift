@@ -69,7 +69,7 @@ extension GroupTable {
     ) -> StopRules.Member {
         var member = StopRules.Member(id, isVoter: best.voters.contains(id))
         member.answers = host != nil
-        member.zone = host?.zone
+        member.zone = host?.countedZone(in: replica)
         member.unreached = host?.unreachableHosts ?? []
         guard let replica, replica.generation == best.generation else {
             member.problem = "it has no replica"

@@ -24,7 +24,13 @@ struct GroupTable {
         let troubled = lists.compactMap { list in
             list.problem.map { (host: list.host, text: "host \(list.host): \($0)") }
         }
-        rows = replicas.values.compactMap { Self.row($0, answering, troubled) }.sorted {
+        var zoneProblems: [String: String] = [:]
+        for list in lists {
+            for replica in list.replicas {
+                if let problem = list.zoneProblem(of: replica) { zoneProblems[replica.group] = problem }
+            }
+        }
+        rows = replicas.values.compactMap { Self.row($0, answering, troubled, zoneProblems) }.sorted {
             ($0.leader == nil ? 0 : $0.problem == nil ? 2 : 1, $0.replica.group)
                 < ($1.leader == nil ? 0 : $1.problem == nil ? 2 : 1, $1.replica.group)
         }
@@ -36,7 +42,7 @@ struct GroupTable {
 
     private static func row(
         _ all: [(host: NodeID, replica: GroupList.Replica)], _ answering: Set<NodeID>,
-        _ troubled: [(host: NodeID, text: String)]
+        _ troubled: [(host: NodeID, text: String)], _ zoneProblems: [String: String]
     ) -> Row? {
         func rank(_ replica: GroupList.Replica) -> (UInt64, Int, UInt64) {
             (replica.term, replica.role == "leader" ? 1 : 0, replica.applied)
@@ -63,7 +69,7 @@ struct GroupTable {
         let trapped = all.first(where: \.replica.isTrapped)?.replica.problem
         let problems: [String?] =
             [namesake, stopped, lacking.map { $0 + (trapped.map { "; \($0)" } ?? "") }, stalled, best.problem]
-            + all.map(\.replica.problem) + moves
+            + all.map(\.replica.problem) + moves + [zoneProblems[best.group]]
         let problem = problems.compactMap { $0 }.first
         return Row(
             replica: best, leader: leader,

@@ -5,7 +5,7 @@ struct MemberZone: AsyncParsableCommand {
         discussion: """
             The cluster records the zone with which a member first starts (`raft serve --zone`). This command replaces it, also \
             for later starts. Entries and reads stay within a zone where possible, and `raft member copies` and `raft leader \
-            zone` use it.
+            zone` use it. The groups of a host follow its --zone, so correct that and restart the host.
 
             \(Failure.exitCodeHelp)
             """)
@@ -19,7 +19,7 @@ struct MemberZone: AsyncParsableCommand {
 
     func run() async throws {
         try await options.make(.zone(node.id, zone))
-        guard zone == nil else { return }
+        guard zone == nil || options.change.client.group != nil else { return }
         Console.error(
             "if node \(node.id) was started with --zone, it returns to that zone when it next answers the leader")
     }

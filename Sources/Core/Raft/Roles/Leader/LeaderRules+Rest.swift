@@ -99,6 +99,7 @@ extension LeaderRules {
             if isAway(peer, state) { return true }
             let isAwaited =
                 configuration.member(peer.peer)?.isPromotedWhenReady == true
+                || (peer.facts.zone != nil && configuration.zone(of: peer.peer) != nil)
                 || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred
                     && state.settings.environment.share?.avoids(peer.peer) != true)
             return peer.matchIndex == last && !peer.needsNotice(ofCommit: last) && !isAwaited

@@ -286,6 +286,15 @@ struct NodeState: ~Copyable, Sendable {
         return RaftError(.notLeader, message, leader: leader == me ? nil : leaderHint)
     }
 
+    /// The zone that the leader should record for this node. Only the record counts, for commits and for every check.
+    ///
+    /// A single node names its zone once, because `raft member zone` corrects the record. The groups of a host follow its
+    /// setting, by which they are placed.
+    var unrecordedZone: String? {
+        guard let recorded = membership.current?.zone(of: me) else { return settings.zone }
+        return settings.environment.share != nil && settings.zone != recorded ? settings.zone : nil
+    }
+
     /// This node's own leadership preference.
     var preference: LeadershipPreference { membership.current?.preference(of: me) ?? .ordinary }
 

@@ -2,7 +2,7 @@
 struct PeerFacts: Sendable {
     /// The incarnation of the peer that the latest stream connected to; nil if unknown.
     private(set) var incarnation: Incarnation?
-    /// The zone that the peer says it is in; nil if it says none, or if the configuration has one.
+    /// The zone that the peer says it is in; nil if it has nothing to record.
     var zone: String?
     /// What the peer can read and apply; nil while it cannot be reached, or if its transport does not report that.
     var versions: SupportedVersions?

@@ -17,11 +17,7 @@ extension LeaderRules {
             if !member.isWitness, position(of: member.id).map({ progress[$0].isWitness }) == true {
                 member.isWitness = true
             }
-            if member.zone == nil {
-                member.zone =
-                    member.id == state.me
-                    ? state.settings.zone : position(of: member.id).flatMap { progress[$0].facts.zone }
-            }
+            member.zone = namedZone(of: member, state) ?? member.zone
             return member
         }
         // As long as nothing needs the next version, an older release can still be started.
@@ -33,12 +29,22 @@ extension LeaderRules {
             return MembershipChange.placing(members, policy, in: bound(configuration, state))
         }
         // A named zone may leave too few zones for the copies of each write. The timers need not wait for it.
-        guard let next = placing(members) ?? placing(configuration.members) else { return }
+        var placed = placing(members)
+        if let next = placed, lostZones(from: configuration, to: next, isForced: false, state) != nil { placed = nil }
+        guard let next = placed ?? placing(configuration.members) else { return }
         if policy.timing != configuration.policy.timing {
             state.settings.reached(.timersAdapted)
             leadership.timers.changed(from: configuration.policy.timing, to: policy.timing, now: state.now)
         }
         enter(next, &state, &effects)
+    }
+
+    /// See ``NodeState/unrecordedZone``.
+    private func namedZone(of member: ClusterConfiguration.Member, _ state: borrowing NodeState) -> String? {
+        guard member.id != state.me else { return state.unrecordedZone }
+        // A single node that is behind may not know of a correction yet.
+        guard member.zone == nil || state.settings.environment.share != nil else { return nil }
+        return position(of: member.id).flatMap { progress[$0].facts.zone }
     }
 
     /// Answers the callers whose entries are on disk in enough zones.
