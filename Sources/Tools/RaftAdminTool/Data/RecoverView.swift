@@ -37,6 +37,7 @@ struct RecoverView {
         if uncertainCount > 0 {
             rows.append(("may appear", "writes in these \(uncertainCount) entries that were never acknowledged"))
         }
+        if let warning = plan.copiesWarning { rows.append(("copies", warning)) }
         let lost = plan.lost.map { "node \($0.id) (\(Self.life($0.incarnation)))" }
         let ended = (Succession.isDrill(plan.mark) ? [] : lost) + ["node \(survivor.node) in \(data)"]
         rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data"))
@@ -73,6 +74,8 @@ struct RecoverView {
                     plan.configuration.ancestors.map {
                         .string(String($0, radix: 16))
                     })),
+            .init("copies", .number(UInt64(survivor.configuration.policy.durableZones))),
+            .init("newCopies", .number(UInt64(plan.configuration.policy.durableZones))),
             .init("damage", .array(damage.map { .string($0) })),
             .init(
                 "lost",

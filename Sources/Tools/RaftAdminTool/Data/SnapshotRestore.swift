@@ -65,7 +65,9 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         }
     }
 
-    private func warn(of backup: BackupFile) {
+    /// - Parameter zoneCount: In how many zones the writes of the original needed copies.
+    private func warn(of backup: BackupFile, zoneCount: Int) {
+        if let warning = RecoveryPlan.warning(aboutCopiesIn: zoneCount) { Console.error(warning) }
         if (try? SavedSnapshot(backup.path).revocations())?.isEmpty == true {
             Console.error(
                 "\(backup.name) holds no revocations, like every backup before 0.7.0. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
@@ -132,7 +134,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
-        warn(of: backup)
+        warn(of: backup, zoneCount: plan.source.configuration.policy.durableZones)
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
@@ -156,6 +158,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
-        warn(of: file)
+        let zoneCounts = backup.groups.map { $0.snapshot.manifest.configuration.policy.durableZones }
+        warn(of: file, zoneCount: zoneCounts.max() ?? 1)
     }
 }

@@ -235,22 +235,24 @@ struct GroupRecover: AsyncParsableCommand {
     func run() async throws {
         if let lost { return try await ServiceRecovery(lost: lost.ids, options: options).run() }
         guard let name, let on else { return }
-        try await checkLeader(of: name, besides: on.id)
+        let table = await look()
+        if let leader = table?.leader(of: name, cutOffFrom: on.id) {
+            throw Failure(
+                .refused,
+                "recovery refused: host \(leader) leads group \(name), and host \(on.id) is merely cut off from it; repair the network"
+            )
+        }
         try await Group.make(
             .recover(name), at: on.id, options,
             "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"
         )
+        if let warning = table?.warning(aboutCopiesOf: [name]) { Console.error(warning) }
     }
 
     /// Asks only briefly, because lost hosts never answer.
-    private func checkLeader(of name: String, besides host: NodeID) async throws(Failure) {
+    private func look() async -> GroupTable? {
         var brief = options
         brief.timeout = TimeArgument(min(options.timeout.duration / 2, .seconds(3)))
-        let table = try? await brief.withAdmin { try await StopCheck.groups($0, $1) }
-        guard let leader = table?.leader(of: name, cutOffFrom: host) else { return }
-        throw Failure(
-            .refused,
-            "recovery refused: host \(leader) leads group \(name), and host \(host) is merely cut off from it; repair the network"
-        )
+        return try? await brief.withAdmin { try await StopCheck.groups($0, $1) }
     }
 }

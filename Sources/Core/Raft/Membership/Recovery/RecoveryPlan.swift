@@ -160,6 +160,15 @@ public struct RecoveryPlan: Hashable, Sendable {
         }
     }
 
+    /// What a recovery or a restore says if writes needed copies in `zoneCount` zones; nil for one.
+    package static func warning(aboutCopiesIn zoneCount: Int) -> String? {
+        guard zoneCount > 1 else { return nil }
+        return
+            "writes needed copies in \(zoneCount) zones, and from here on they need only one; once all voters run, set that again with `raft member copies \(zoneCount)`"
+    }
+
+    package var copiesWarning: String? { Self.warning(aboutCopiesIn: survivor.configuration.policy.durableZones) }
+
     /// The term and vote with which the new incarnation begins.
     public var hardState: HardState { HardState(currentTerm: id.term) }
 
