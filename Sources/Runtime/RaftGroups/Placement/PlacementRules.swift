@@ -1,7 +1,7 @@
 internal import Raft
 
 /// Decides which hosts hold the groups of a ``GroupLayout``: `replicaCount` healthy voters in as many zones as possible, and
-/// then about as many on each host.
+/// then about as many on each host. No move leaves a group less safe, by `MoveSafety`.
 ///
 /// It remembers nothing. Each step follows from what is observed, so it continues from any state, whoever has made that.
 struct PlacementRules {
@@ -23,6 +23,8 @@ struct PlacementRules {
         var hasFailed = false
         /// Whether that failure was recent. The host then gets only replicas that no other host can take.
         var isAvoided = false
+        /// The hosts that it cannot call.
+        var unreached: [NodeID] = []
     }
 
     struct Group {
@@ -40,6 +42,8 @@ struct PlacementRules {
         var closed: Set<NodeID> = []
         /// The members that its leader reaches. Two hosts with a broken link would otherwise replace each other without end.
         var reached: Set<NodeID> = []
+        /// In how many zones each write needs a copy.
+        var durableZones = 1
     }
 
     struct Step: Equatable {
@@ -59,11 +63,14 @@ struct PlacementRules {
     private let fit: [NodeID]
     private let replicaCount: Int
     private let leaderZones: Set<String>
+    /// Without one, most moves need no check.
+    private let hasUnreachedHost: Bool
 
     init(hosts: [Host], replicaCount: Int, leaderZones: Set<String> = []) {
         self.hosts = Dictionary(hosts.map { ($0.id, $0) }) { first, _ in first }
         fit = hosts.filter { $0.condition == .fit }.map(\.id).sorted()
         (self.replicaCount, self.leaderZones) = (replicaCount, leaderZones)
+        hasUnreachedHost = hosts.contains { !$0.unreached.isEmpty }
     }
 
     /// The first voters of each group.
@@ -155,10 +162,11 @@ struct PlacementRules {
                 let ranks = kept.map { voter in
                     (
                         group.ailing.contains(voter) ? 0 : 1, mustLeave(voter, group) ? 0 : 1,
-                        cost(of: kept.filter { $0 != voter }), -loads[voter, default: 0], voter
+                        -brokenLinkCount(of: voter, to: kept), cost(of: kept.filter { $0 != voter }),
+                        -loads[voter, default: 0], voter
                     )
                 }
-                kept.removeAll { $0 == ranks.min(by: <)?.4 }
+                kept.removeAll { $0 == ranks.min(by: <)?.5 }
             }
             return .keep(kept)
         }
@@ -177,11 +185,16 @@ struct PlacementRules {
             leaving.filter(group.ailing.contains) + (group.voters.count < replicaCount ? [nil] : []) + leaving
         for source in sources {
             let others = group.voters.filter { $0 != source }
+            if let learner = group.learners.first {
+                guard isSafe(replacing: source, by: learner, in: group) else { continue }
+                return (source ?? learner, learner)
+            }
             let free = fit.filter {
                 !others.contains($0) && !group.closed.contains($0) && ($0 != source || group.broken.contains($0))
+                    && isSafe(replacing: source, by: $0, in: group)
             }
             let proven = free.filter { hosts[$0]?.hasFailed == false }
-            if let target = group.learners.first ?? best(of: proven.isEmpty ? free : proven, beside: others, loads) {
+            if let target = best(of: proven.isEmpty ? free : proven, beside: others, loads) {
                 return (source ?? target, target)
             }
         }
@@ -194,7 +207,8 @@ struct PlacementRules {
         let away = group.voters.filter(group.ailing.contains)
         let swaps = (away.isEmpty ? group.voters : away).compactMap { source -> Swap? in
             let others = group.voters.filter { $0 != source }
-            guard let target = best(of: free, beside: others, loads) else { return nil }
+            let safe = free.filter { isSafe(replacing: source, by: $0, in: group) }
+            guard let target = best(of: safe, beside: others, loads) else { return nil }
             let load = loads[source, default: 0] - loads[target, default: 0]
             return (source, target, (cost(of: group.voters) - cost(of: others + [target]), load))
         }
@@ -202,7 +216,36 @@ struct PlacementRules {
     }
 
     private func best(of candidates: [NodeID], beside voters: [NodeID], _ loads: Loads) -> NodeID? {
-        candidates.map { (cost(of: voters + [$0]), loads[$0, default: 0], $0) }.min(by: <)?.2
+        let ranks = candidates.map {
+            (brokenLinkCount(of: $0, to: voters), cost(of: voters + [$0]), loads[$0, default: 0], $0)
+        }
+        return ranks.min(by: <)?.3
+    }
+
+    /// - Parameter source: nil if the group gains a voter.
+    private func isSafe(replacing source: NodeID?, by target: NodeID, in group: Group) -> Bool {
+        guard let source, hasUnreachedHost || group.durableZones > 1 else { return true }
+        let members = group.voters.map { voter in
+            var member = describe(voter)
+            member.answers = !group.ailing.contains(voter)
+            return member
+        }
+        var described = StopRules.Group(leader: nil, members: members)
+        described.durableZones = group.durableZones
+        return MoveSafety.refusal(ofReplacing: source, by: describe(target), in: described) == nil
+    }
+
+    /// Counts only links with hosts that work, because nobody reaches one that is down.
+    private func brokenLinkCount(of host: NodeID, to others: [NodeID]) -> Int {
+        guard hasUnreachedHost else { return 0 }
+        return others.count { fit.contains($0) && !describe(host).isLinked(with: describe($0)) }
+    }
+
+    private func describe(_ id: NodeID) -> StopRules.Member {
+        var member = StopRules.Member(id)
+        member.zone = hosts[id]?.zone
+        member.unreached = hosts[id]?.unreached ?? []
+        return member
     }
 
     /// Two for each pair of voters in one zone, and one if none is where leaders should be.
@@ -227,6 +270,7 @@ extension PlacementRules.Group {
         let led = leader?.report.configuration
         let configuration = led ?? reports.compactMap(\.report.configuration).first
         self.init(voters: configuration?.voters ?? [], learners: configuration?.learners ?? [])
+        durableZones = configuration?.policy.durableZones ?? 1
         isSettled = led?.isJoint == false && EndingRules.ambiguity(of: "", in: reports) == nil
         if let leader, let cut = unreachable(leader.host) { reached = Set(voters + learners).subtracting(cut) }
         ailing = Set(voters + learners)

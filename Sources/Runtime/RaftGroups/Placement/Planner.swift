@@ -102,6 +102,8 @@ actor Planner<Machine: StateMachine>: HostActor {
             } else if isLong(silentSince[id]) {
                 host.condition = .lost
             }
+            // A repeated creation must name the same founders, so their choice ignores links that come and go.
+            if !isFounding { host.unreached = beat?.unreachable ?? [] }
             history.complete(&host, run: beat?.disk?.run, now: loop.now)
             return host
         }

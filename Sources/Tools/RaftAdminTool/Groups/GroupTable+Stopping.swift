@@ -18,25 +18,6 @@ extension GroupTable {
         }
     }
 
-    /// Refuses to move groups off running hosts if their new voters would have no connected majority.
-    func checkLinks(after moves: [HostRetirement.Move]) throws(Failure) {
-        let unreached = Dictionary(lists.map { ($0.host, $0.unreachableHosts) }) { first, _ in first }
-        let byGroup = Dictionary(grouping: moves, by: \.name)
-        for row in rows {
-            guard let leader = row.leader, let own = byGroup[row.replica.group],
-                own.contains(where: { $0.source != $0.target && unreached[$0.source] != nil })
-            else { continue }
-            let voters = Set(row.replica.voters).subtracting(own.map(\.source)).union(own.map(\.target)).sorted()
-            let links = SuccessorCheck.obstacles(among: voters, succeeding: leader, unreached: unreached)
-            guard !links.isEmpty else { continue }
-            let reasons = BrokenLink.sentences(links, noun: "host").joined(separator: "; ")
-            throw Failure(
-                .refused,
-                "group \(row.replica.group) could elect no leader among the hosts \(voters): \(reasons). Nothing was changed; repair the network, and try again"
-            )
-        }
-    }
-
     private func refusals(ofStopping ids: Set<NodeID>) -> [(group: String, reason: String)] {
         let lists = lists
         var replicas: [NodeID: [String: GroupList.Replica]] = [:]

@@ -16,7 +16,6 @@ struct HostRetirement {
         let text = try await options.withAdmin(saysWaiting: false) { client, context in
             let table = try await GroupTable(client, context)
             let moves = try Self.moves(from: hosts, in: table)
-            try table.checkLinks(after: moves)
             for host in hosts { try await announce(host, in: table, client) }
             if table.lists.contains(where: \.placesGroups) {
                 try await awaitPlanner(client, context)
@@ -36,13 +35,14 @@ struct HostRetirement {
 
     /// Where each group of the hosts can go: to another zone than its other voters, and then to the host with the fewest.
     ///
-    /// - Throws: if a group would have to do with fewer voters.
+    /// - Throws: if a group would have to do with fewer voters, or would be less safe.
     static func moves(from hosts: [NodeID], in table: GroupTable) throws(Failure) -> [Move] {
         try table.checkExistence(of: hosts)
         let staying = table.lists.filter { !hosts.contains($0.host) }
         let open = staying.filter { $0.problem == nil && !$0.isDraining && !$0.isRetired }
         var loads = Dictionary(open.map { ($0.host, $0.replicas.count) }, uniquingKeysWith: +)
         var moves: [Move] = []
+        let check = GroupTable.MoveCheck(table)
         for row in groups(of: hosts, in: table) {
             let name = row.replica.group
             var voters = row.replica.voters
@@ -63,7 +63,16 @@ struct HostRetirement {
                         loads[list.host, default: 0], list.host
                     )
                 }
-                guard let target = ranks.min(by: <)?.3 else {
+                var current = row.replica
+                current.voters = voters
+                func refusal(_ target: NodeID) -> String? {
+                    check.refusal(of: Move(name: name, source: host, target: target), in: current)
+                }
+                let candidates = ranks.sorted(by: <).map(\.3)
+                guard let target = candidates.first(where: { refusal($0) == nil }) else {
+                    if let reason = candidates.first.flatMap(refusal) {
+                        throw Failure(.refused, "\(reason). Nothing was changed")
+                    }
                     throw Failure(
                         .refused,
                         "no host can take the replica of group \(name) from host \(host): all others are among its voters \(voters), or are drained, retired, silent or in trouble. Add a host first"

@@ -35,7 +35,7 @@ struct ReplaceHost: AsyncParsableCommand {
             }
             try table.checkExistence(of: [old])
             let names = Self.groups(from: old, to: new.id, in: table)
-            try table.checkLinks(after: names.map { HostRetirement.Move(name: $0, source: old, target: new.id) })
+            try table.checkMoves(of: names, from: old, to: new.id)
             try await Self.move(
                 names.map { ($0, new.id) }, from: old, at: endpoint, client, timeout: options.timeout.duration)
             var lostCount = 0

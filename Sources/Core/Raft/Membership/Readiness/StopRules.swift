@@ -43,7 +43,7 @@ package enum StopRules {
             return stall ?? (isCaughtUp ? nil : "is catching up")
         }
 
-        fileprivate func isLinked(with other: Member) -> Bool {
+        package func isLinked(with other: Member) -> Bool {
             id == other.id || !(unreached.contains(other.id) || other.unreached.contains(id))
         }
     }
