@@ -1,6 +1,6 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
 /// `batches`, which has those of `swarm`, `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``,
-/// or the focus of a `ServiceSimulation`.
+/// `maintenance` for a `MaintenanceSimulation`, or the focus of a `ServiceSimulation`.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -20,9 +20,9 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let links = RunKind(.calm, "links")
     package static let mistakes = RunKind(.calm, "mistakes")
     package static let operations = RunKind(.calm, "operations")
-    package static let unmended = RunKind(.calm, "unmended")
+    package static let maintenance = RunKind(.calm, "maintenance")
     private static let campaigns = [
-        hosts, repairs, service, placement, traps, messages, links, mistakes, operations, unmended,
+        hosts, repairs, service, placement, traps, messages, links, mistakes, operations, maintenance,
     ]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }

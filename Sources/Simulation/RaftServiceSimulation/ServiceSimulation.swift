@@ -29,7 +29,6 @@ package struct ServiceSimulation {
     func run(_ episodes: [any Episode.Type]) throws -> SimulationReport {
         defer { world.end() }
         if focus == .links { world.hostsRelayCalls = world.seed % 2 == 1 }
-        world.provokesKnownFaults = focus == .unmended
         try SimulatedBank.$world.withValue(world) {
             try begin()
             for episode in episodes {
@@ -67,7 +66,7 @@ package struct ServiceSimulation {
         case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
         case .mistakes: return (0..<3).map { _ in world.pick(ofMistakes) }
-        case .operations, .unmended: return (0..<3).map { _ in world.pick(Self.ofOperations) }
+        case .operations: return (0..<3).map { _ in world.pick(Self.ofOperations) }
         case .messages: return [world.pick(ofMessages), Restore.self] + last
         default:
             let all =

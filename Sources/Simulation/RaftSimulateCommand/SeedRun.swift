@@ -61,6 +61,7 @@ struct SeedRun: Hashable, Sendable {
         switch profile {
         case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
+        case .maintenance: try MaintenanceSimulation(seed: seed, onLine: onLine).run()
         default: try ServiceSimulation(seed: seed, focus: profile, onLine: onLine).run()
         }
     }

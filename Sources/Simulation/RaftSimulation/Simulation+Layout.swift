@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 // Runs whose nodes are in several zones.
 
@@ -22,6 +22,23 @@ extension Simulation {
             node.change(request)
             changeLayout(changes)
         }
+    }
+
+    /// The true distances between those of these nodes that vote.
+    package func distances(among core: [SimulatedNode]) -> QuorumDistances {
+        let ids = core.map(\.id)
+        return QuorumDistances(of: checker.committedConfiguration?.voters ?? []) { voter in
+            guard ids.contains(voter) else { return nil }
+            // Zero would mean that the round trip is not measured.
+            let times = ids.map { ($0, Duration.nanoseconds(profile.layout.delay(voter, $0) * 2 + 1000)) }
+            return Dictionary(uniqueKeysWithValues: times)
+        }
+    }
+
+    /// Whether a leader may hand over at any time, without a fault, because others are nearer to a quorum (L20).
+    func mayYield(_ leader: NodeID, among core: [SimulatedNode]) -> Bool {
+        let voters = core.filter { !$0.settings.environment.isWitness }.map(\.id)
+        return !distances(among: core).isNear(leader, comparedWith: voters)
     }
 
     /// L16: the timers that leaders derive are within their bounds in the end, and not much longer than the distances

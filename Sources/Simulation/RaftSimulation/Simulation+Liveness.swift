@@ -247,7 +247,12 @@ extension Simulation {
         let isLate = profile.network.strayPerMille > 0 || profile.faults.contains(.clogs)
         let timeout = presentTimeout
         try run(for: isLate ? max(timeout * 4, .milliseconds(2500)) : timeout)
+        let measured = scheduler.now + .seconds(30)
+        while scheduler.now < measured, leader(of: core).map({ mayYield($0.id, among: core) }) == true {
+            try run(for: .milliseconds(500))
+        }
         try wait(until: scheduler.now + timeout * 10, "L1", "no leader") { [self] in leader(of: core) != nil }
+        if let leader = leader(of: core), mayYield(leader.id, among: core) { return }
         try run(for: timeout)
         guard let before = leader(of: core)?.node?.status else {
             throw failed("L1", "the leader did not stay")
@@ -284,6 +289,8 @@ extension Simulation {
         guard core.count > nodes.count / 2 + 1, let leader = leader(of: core),
             let lone = core.first(where: { $0.id != leader.id }), let term = leader.node?.status.currentTerm
         else { return }
+        let remaining = core.filter { $0 !== lone }
+        guard !mayYield(leader.id, among: core), !mayYield(leader.id, among: remaining) else { return }
         let previous = network.cut
         var cut = previous
         for other in nodes where other.id != lone.id {

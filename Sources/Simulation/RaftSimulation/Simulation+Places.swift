@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 // Faults that last, after the cluster has converged. Those of the main part of a run end too soon to show whether the
 // cluster would ever get over them.
@@ -109,8 +109,24 @@ extension Simulation {
         try converge(core, "L4", "the logs did not converge after the slowdown")
     }
 
+    /// Breaks these directions, and heals all others.
+    package func breakLinks(_ links: [(from: NodeID, to: NodeID)]) {
+        say("broken links: \(links.map { "\($0.from) -> \($0.to)" })")
+        network.setCut(Set(links.map { NodePair(from: $0.from, to: $0.to) }))
+    }
+
+    /// Proposes one write, and returns its error if it fails within a second.
+    package func failure(ofWriteAt node: SimulatedNode, byteCount: Int = 0) throws(Violation) -> RaftError? {
+        let outcome = Locked<Result<String?, RaftError>?>(nil)
+        let value = "\(workload.calls.count + 1)" + String(repeating: " ", count: byteCount)
+        workload.call(.put(value), key: "trial", client: 0, at: node) { result in outcome.withLock { $0 = result } }
+        let deadline = scheduler.now + .seconds(1)
+        while scheduler.now < deadline, outcome.withLock({ $0 == nil }) { try step() }
+        return outcome.withLock { $0?.failure }
+    }
+
     /// Proposes writes to whoever claims to lead, until one of them is acknowledged.
-    func commitWrite(
+    package func commitWrite(
         among nodes: [SimulatedNode], _ invariant: String, _ what: String, extra: Duration = .zero
     ) throws(Violation) {
         let (deadline, done) = (scheduler.now + timeout * 40 + .seconds(10) + extra, Once())

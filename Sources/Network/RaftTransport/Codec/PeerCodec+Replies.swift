@@ -126,7 +126,8 @@ extension PeerCodec {
         }
     }
 
-    private static func roundTrips(in body: Raft__Peer__V1__HeartbeatReply) throws(RPCStatus) -> QuorumDistances.Report {
+    private static func roundTrips(in body: Raft__Peer__V1__HeartbeatReply) throws(RPCStatus) -> QuorumDistances.Report
+    {
         let peers = UnsafeBufferPointer(start: body.measured_peers, count: body.n_measured_peers)
         let times = UnsafeBufferPointer(start: body.round_trip_microseconds, count: body.n_round_trip_microseconds)
         guard peers.count == times.count, peers.count <= ClusterConfiguration.maximumMemberCount else {

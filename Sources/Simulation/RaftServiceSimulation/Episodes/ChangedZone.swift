@@ -12,8 +12,7 @@ struct ChangedZone: Episode {
             guard let members = try world.awaitLeader(of: group).status.configuration else { return false }
             return Set(members.voters.compactMap(members.zone)).count > 1
         }
-        // Known fault: commits count the old zone, and `may-stop` the new one.
-        let needsCopies = world.provokesKnownFaults && hasTwoZones && keepsTwoZones
+        let needsCopies = hasTwoZones && keepsTwoZones
         if needsCopies { try person.requireCopies(inZones: 2) }
 
         world.say("host \(host.id) moves from \(host.zone) to \(zone)")

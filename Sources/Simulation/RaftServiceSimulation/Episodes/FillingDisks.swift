@@ -11,8 +11,7 @@ struct FillingDisks: Episode {
             try world.pass(milliseconds: world.pick([0, 3000, 10_000]))
         }
         try world.pass(milliseconds: world.pick([10_000, 30_000]))
-        // Known fault: if the disks have not filled together, writes wait for their whole timeout.
-        if world.provokesKnownFaults { for group in world.groups { try expectQuickRefusal(in: group) } }
+        for group in world.groups { try expectQuickRefusal(in: group) }
         for host in hosts {
             world.noteFault("the disk of host \(host.id) has room")
             host.machine.fileSystem.limitCapacity(nil)

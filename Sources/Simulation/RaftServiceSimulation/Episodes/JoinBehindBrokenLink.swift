@@ -16,8 +16,7 @@ struct JoinBehindBrokenLink: Episode {
         new.start()
         try world.pass(milliseconds: 60_000)
         try Audit(world: world).drain()
-        // Known fault: the planner gives the new host groups that then depend on a single link.
-        guard world.provokesKnownFaults else { return try Operator(world: world).restartAnyHost() }
+        if world.chance(30) { return try Operator(world: world).restartAnyHost() }
         let lost = world.pick(others)
         lost.halt()
         for group in world.groups {

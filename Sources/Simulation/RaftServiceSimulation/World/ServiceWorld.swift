@@ -25,8 +25,6 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     var settings = HostConfiguration()
     var ledger = BankLedger()
     var load = Load.none
-    /// Whether episodes also do what provokes the faults that are known, and not mended.
-    var provokesKnownFaults = false
     /// Hosts of 0.5.0 do not, so during an upgrade only the detour takes messages across a broken link.
     var hostsRelayCalls = true
     private(set) var hosts: [ServiceHost] = []

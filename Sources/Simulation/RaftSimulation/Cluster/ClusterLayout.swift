@@ -30,8 +30,9 @@ package struct ClusterLayout: Hashable, Sendable {
     /// Whether the first configuration says all this. Otherwise the leader learns it from the nodes.
     var isRecorded = true
 
-    package init(zoneCount: Int = 0, durableZones: Int = 1, witness: Int = 0) {
+    package init(zoneCount: Int = 0, durableZones: Int = 1, witness: Int = 0, delays: [Int64] = [0, 0, 0]) {
         (self.zoneCount, self.durableZones, self.witness) = (zoneCount, durableZones, witness)
+        self.delays = delays
     }
 
     func zone(of node: NodeID) -> Int { zoneCount == 0 ? 0 : Int(node.rawValue - 1) % zoneCount + 1 }

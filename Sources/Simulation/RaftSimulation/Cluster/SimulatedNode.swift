@@ -401,14 +401,14 @@ package final class SimulatedNode: @unchecked Sendable {
         checker.reached(operation == .write ? .writeFailed : .syncFailed)
     }
 
-    func fillDisk(leaving bytes: Int) {
+    package func fillDisk(leaving bytes: Int) {
         isExcused = true
         isHealed = false
         checker.reached(.diskFull)
         fileSystem.limitCapacity(fileSystem.byteCount + bytes)
     }
 
-    func freeDisk() {
+    package func freeDisk() {
         if fileSystem.isLimited { roomSince = scheduler.nanoseconds }
         fileSystem.limitCapacity(nil)
     }

@@ -21,7 +21,8 @@ extension GroupTable {
             let members = (group.voters + group.learners).map { describe($0, in: group) }
             var described = StopRules.Group(leader: nil, members: members)
             described.durableZones = Int(clamping: group.durableZones)
-            let reason = MoveSafety.refusal(ofReplacing: move.source, by: describe(move.target, in: group), in: described)
+            let reason = MoveSafety.refusal(
+                ofReplacing: move.source, by: describe(move.target, in: group), in: described)
             return reason.map {
                 "group \(move.name) would be less safe with host \(move.target) in the place of host \(move.source): \($0)"
             }

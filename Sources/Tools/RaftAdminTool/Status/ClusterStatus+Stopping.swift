@@ -31,3 +31,11 @@ extension ClusterStatus {
         return member
     }
 }
+
+extension [MemberStatus] {
+    /// What `raft member may-stop` says about a node after these answers; nil if it may stop.
+    package func refusal(ofStopping id: NodeID) -> String? {
+        let answers = map { ("node \($0.id)", Result<MemberStatus, RaftClientError>.success($0)) }
+        return ClusterStatus(cluster: first?.cluster ?? "", answers: answers).refusal(ofStopping: [id])
+    }
+}

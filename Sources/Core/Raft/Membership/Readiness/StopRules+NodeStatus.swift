@@ -1,21 +1,6 @@
 // Describes a cluster to `StopRules` from the status of its nodes.
 
 extension StopRules.Group {
-    /// - Parameter statuses: one for each node that answers.
-    package init(_ statuses: [NodeStatus]) {
-        let leader = statuses.filter { $0.role == .leader }.max { $0.currentTerm < $1.currentTerm }
-        guard let leader, let configuration = leader.configuration else {
-            self.init(leader: nil, members: [])
-            return
-        }
-        self.init(configuration, leader: leader.id)
-        holders = leader.copies?.holders
-        for at in members.indices {
-            let id = members[at].id
-            members[at].note(statuses.first { $0.id == id && $0.role != .stopped }, leader: leader)
-        }
-    }
-
     /// A group whose members and links are all sound.
     package init(_ configuration: ClusterConfiguration, leader: NodeID?) {
         let members = configuration.members.map { recorded in
@@ -42,20 +27,5 @@ extension StopRules.Group {
             members[at].isReachedByLeader = id == status.id || !told.contains(BrokenLink(from: leader, to: id))
             members[at].unreached = id == status.id ? own.missing : told.filter { $0.from == id }.map(\.to)
         }
-    }
-}
-
-extension StopRules.Member {
-    fileprivate mutating func note(_ own: NodeStatus?, leader: NodeStatus) {
-        answers = own != nil
-        isFull = own?.logShortage != nil
-        unreached = own?.links?.missing ?? []
-        differs = leader.differingMembers.contains(id)
-        guard id != leader.id else { return }
-        let peer = leader.peers.first { $0.id == id }
-        followsLeader = own?.leader?.id == leader.id
-        isReachedByLeader = peer?.isReachable == true
-        stall = peer?.incompatibility ?? peer?.stall
-        isCaughtUp = peer?.steadyFor != nil
     }
 }

@@ -19,7 +19,8 @@ extension LeaderRules {
                 progress[at].presence.laggedAt = state.now
             }
             if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
-            progress[at].presence.cutOffSince = lacksMajority(peer, state) ? peer.presence.cutOffSince ?? state.now : nil
+            progress[at].presence.cutOffSince =
+                lacksMajority(peer, state) ? peer.presence.cutOffSince ?? state.now : nil
         }
     }
 
