@@ -97,6 +97,7 @@ public struct Configuration: Sendable {
     public var steadyInterval: Duration = .seconds(5)
     /// How long a leader leads before it hands leadership to a preferred member on its own, and how long it waits after
     /// a failed attempt. Must be above zero. A leader whose preference is ``LeadershipPreference/never`` does not wait.
+    /// One that is far from a quorum waits this long, too, before it hands leadership to a near member.
     public var preferenceInterval: Duration = .seconds(5)
     /// Whether learners are promoted automatically if the request to add them does not say. Applies to learners that
     /// this node adds as leader.

@@ -52,8 +52,8 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let transferFailed = Code("transferFailed")
         /// That node already leads. Nothing happened.
         public static let alreadyLeader = Code("alreadyLeader")
-        /// That node's preference is ``LeadershipPreference/never``, it is a witness, or its state was outvoted. Nothing
-        /// happened.
+        /// That node's preference is ``LeadershipPreference/never``, it is a witness, its state was outvoted, or it does
+        /// not reach a majority of the voters. Nothing happened.
         public static let mayNotLead = Code("mayNotLead")
         /// Another leadership transfer is in progress. Nothing happened; try again when it has ended.
         public static let transferInProgress = Code("transferInProgress")

@@ -244,7 +244,7 @@ package enum SettingTable {
                 "How long a member must answer and keep up before it counts as steady."),
             Setting(
                 "--preference-interval", .server, .time(\.process.node.preferenceInterval),
-                "The minimum time between two automatic transfers of leadership to a preferred member."),
+                "The minimum time between two automatic transfers of leadership to a preferred or nearer member."),
             Setting(
                 "--follow-writes", .server,
                 .time(KeyValueSettings.followingPeriods) { $0.process.keyValue.followsWritesAfter = $1 },

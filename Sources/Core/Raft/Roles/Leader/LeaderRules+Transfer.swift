@@ -147,7 +147,7 @@ extension LeaderRules {
     // MARK: Choosing a successor
 
     /// The best voter to lead next. It must be in contact and near the end of the log. Among those, room for more
-    /// entries counts first, then the leadership preference, then the most complete log.
+    /// entries counts first, then the leadership preference, then being near a quorum, then the most complete log.
     ///
     /// - Parameters:
     ///   - includesNever: Also accept members that should never lead. For a leader that must go, they are better than
@@ -156,14 +156,15 @@ extension LeaderRules {
     func fittestSuccessor(
         _ state: borrowing NodeState, includesNever: Bool = false, where isWanted: (Progress) -> Bool = { _ in true }
     ) -> NodeID? {
-        successors(state) { $0 != .never || includesNever }.filter(isWanted).max { a, b in
-            (a.facts.fitness, rank(of: a.peer, state), a.matchIndex)
-                < (b.facts.fitness, rank(of: b.peer, state), b.matchIndex)
-        }?.peer
-    }
-
-    private func rank(of peer: NodeID, _ state: borrowing NodeState) -> Int {
-        state.membership.current?.preference(of: peer).rank ?? 0
+        let wanted = successors(state) { $0 != .never || includesNever }.filter(isWanted)
+        guard wanted.count > 1, let configuration = state.membership.current else { return wanted.first?.peer }
+        let distances = distances(of: configuration.voters, state)
+        let ids = wanted.map(\.peer)
+        func rank(_ peer: Progress) -> (Int, Int, Int, LogIndex) {
+            let nearness = distances.isNear(peer.peer, comparedWith: ids) ? 1 : 0
+            return (peer.facts.fitness, configuration.preference(of: peer.peer).rank, nearness, peer.matchIndex)
+        }
+        return wanted.max { rank($0) < rank($1) }?.peer
     }
 
     func successors(

@@ -37,7 +37,8 @@ extension LeaderRules {
         return distances.isFar(state.me, comparedWith: near) ? near : []
     }
 
-    private func distances(of voters: [NodeID], _ state: borrowing NodeState) -> QuorumDistances {
+    /// All count as near on a host, whose groups report no round trips.
+    func distances(of voters: [NodeID], _ state: borrowing NodeState) -> QuorumDistances {
         var reports: [NodeID: QuorumDistances.Report] = [:]
         for peer in progress where isInContact(peer.peer, state) {
             reports[peer.peer] = peer.facts.roundTrips
