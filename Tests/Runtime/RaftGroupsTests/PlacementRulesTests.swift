@@ -89,6 +89,31 @@ struct PlacementRulesTests {
         }
     }
 
+    @Test("No working voter gives its place to a host that lacks one of its links", arguments: [2, 4] as [NodeID])
+    func brokenLink(caller: NodeID) {
+        var all = hosts("abca")
+        all[Int(caller.rawValue) - 1].unreached = [caller == 2 ? 4 : 2]
+        var groups = Array(repeating: Group(voters: [1, 2, 3]), count: 6)
+        #expect(PlacementRules(hosts: all, replicaCount: 3).steps(for: groups).isEmpty)
+        all[0].condition = .leaving
+        let targets = PlacementRules(hosts: all, replicaCount: 3).steps(for: groups).compactMap(\.target)
+        #expect(targets.isEmpty, "a retired host that works stays, too")
+        // A replica behind a broken link is better than none.
+        groups[0].ailing = [1]
+        #expect(PlacementRules(hosts: all, replicaCount: 3).steps(for: groups).map(\.change) == [.move(from: 1, to: 4)])
+    }
+
+    @Test("A repair prefers a host with all its links, and leaves enough zones for the copies")
+    func safeRepair() {
+        var all = hosts("abbab")
+        all[0].condition = .lost
+        all[3].unreached = [2]
+        var group = Group(voters: [1, 2, 3], ailing: [1])
+        #expect(PlacementRules(hosts: all, replicaCount: 3).steps(for: [group]).map(\.target) == [5])
+        group.durableZones = 2
+        #expect(PlacementRules(hosts: all, replicaCount: 3).steps(for: [group]).map(\.target) == [4])
+    }
+
     @Test("Too few or too many voters, a learner and a missed zone are faults")
     func faults() {
         let rules = PlacementRules(hosts: hosts("abcc"), replicaCount: 3)

@@ -31,6 +31,53 @@ struct ReplaceHostTests {
         #expect(#expect(throws: Failure.self) { try HostRetirement.moves(from: [9], in: table) }?.code == .absent)
     }
 
+    /// Hosts 1 to 3 have the group, and hosts 4 and 5 are empty.
+    private func five(_ change: (inout [GroupList]) -> Void) throws -> GroupTable {
+        var lists = try ([1, 2, 3, 4, 5] as [NodeID]).map {
+            try host($0, $0 < 4 ? ["a": [1, 2, 3]] : [:]).result.get()
+        }
+        change(&lists)
+        return GroupTable(lists.map { ("host:\($0.host)", .success($0)) })
+    }
+
+    @Test("A working host is not replaced by one that lacks one of its links")
+    func brokenLink() throws {
+        let table = try five { $0[3].unreachableHosts = [2] }
+        let refusal = #expect(throws: Failure.self) { try table.checkMoves(of: ["a"], from: 1, to: 4) }
+        #expect(refusal?.message.contains("host 4 does not reach host 2") == true)
+        try table.checkMoves(of: ["a"], from: 2, to: 4)
+        #expect(try HostRetirement.moves(from: [1], in: table).map(\.target) == [5])
+
+        let lost = try five { lists in
+            lists[3].unreachableHosts = [2]
+            lists.removeFirst()
+        }
+        try lost.checkMoves(of: ["a"], from: 1, to: 4)
+    }
+
+    @Test("The last host of a zone that the copies need is replaced only from another zone")
+    func lastOfZone() throws {
+        func table(zones: [String]) throws -> GroupTable {
+            try five { lists in
+                for at in lists.indices { lists[at].zone = zones[at] }
+                for at in 0..<3 { lists[at].replicas[0].durableZones = 2 }
+            }
+        }
+        let crowded = try table(zones: ["x", "y", "y", "y", "y"])
+        let refusal = #expect(throws: Failure.self) { try HostRetirement.moves(from: [1], in: crowded) }
+        #expect(refusal?.message.contains("copies in 2 zones, and 1 would be left") == true)
+        #expect(throws: Failure.self) { try crowded.checkMoves(of: ["a"], from: 1, to: 4) }
+        #expect(try HostRetirement.moves(from: [1], in: table(zones: ["x", "y", "y", "y", "z"])).map(\.target) == [5])
+    }
+
+    @Test("A recovery says that it lowers the copies")
+    func loweredCopies() throws {
+        #expect(try five { _ in }.warning(aboutCopiesOf: ["a"]) == nil)
+        let table = try five { for at in 0..<3 { $0[at].replicas[0].durableZones = 2 } }
+        #expect(table.warning(aboutCopiesOf: ["a"])?.contains("`raft member copies 2` and --group a") == true)
+        #expect(table.warning(aboutCopiesOf: []) == nil)
+    }
+
     @Test("A host may not stop while another one catches up, or its zone is needed for copies")
     func mayStop() throws {
         func obstacle(_ change: (inout GroupList.Replica, NodeID) -> Void) throws -> String? {

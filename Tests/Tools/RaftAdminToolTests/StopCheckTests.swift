@@ -38,6 +38,36 @@ struct StopCheckTests {
         return GroupTable(try lists.map { ("h:\($0.host)", .success(try GroupList(decoding: $0.encoded()))) })
     }
 
+    @Test("A host counts for the zone that its group records, and for none while its own differs")
+    func recordedZones() throws {
+        func table(own: [String?], recorded: [String?]) throws -> GroupTable {
+            try hosts { lists in
+                for at in lists.indices {
+                    lists[at].zone = own[at]
+                    lists[at].replicas[0].recordedZone = recorded[at]
+                    lists[at].replicas[0].durableZones = 2
+                }
+            }
+        }
+        let none: [String?] = [nil, nil, nil]
+        #expect(try table(own: none, recorded: ["x", "y", "z"]).refusal(ofStopping: [1]) == nil)
+        #expect(try table(own: ["x", "y", "z"], recorded: none).refusal(ofStopping: [1]) == nil, "as 0.6.0 answers")
+        let corrected = try table(own: ["x", "y", "z"], recorded: ["x", "y", "y"])
+        #expect(corrected.refusal(ofStopping: [1])?.contains("copies in 2 zones") == true)
+        #expect(corrected.rows.first?.problem?.hasPrefix("host 3 is in zone z, but still counts for zone y") == true)
+    }
+
+    @Test("The network is not blamed for a node that is silent because its disk is full")
+    func fullNode() throws {
+        let silent = try nodes { $0[0].links = MemberLinks(reached: [2], unreached: [3]) }
+        #expect(silent.brokenLinks == [BrokenLink(from: 1, to: 3)])
+        let full = try nodes { statuses in
+            statuses[0].links = MemberLinks(reached: [2], unreached: [3])
+            statuses[2].logShortage = "no room"
+        }
+        #expect(full.brokenLinks.isEmpty)
+    }
+
     @Test("Each problem of a node keeps the leader from stopping")
     func problemsOfNodes() throws {
         func check(_ text: String, _ change: (inout [MemberStatus]) -> Void) throws {

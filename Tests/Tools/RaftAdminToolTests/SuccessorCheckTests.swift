@@ -1,6 +1,5 @@
 import Raft
 import RaftCommandLine
-import RaftRouting
 import Testing
 
 @testable import RaftAdminTool
@@ -21,25 +20,5 @@ struct SuccessorCheckTests {
         #expect(try obstacles(.remove(1), of: [1, 2, 3, 5]) == broken)
         // The leader itself judges a silent voter.
         #expect(try obstacles(.remove(1), of: [1, 2, 5]).isEmpty)
-    }
-
-    @Test("A running host is not replaced if only it links the voters of a group")
-    func replacingTheHub() throws {
-        func table(unreached: [NodeID]) -> GroupTable {
-            let lists = ([1, 2, 3, 4] as [NodeID]).map { id in
-                var replica = GroupList.Replica(of: "g")
-                replica.role = id == 1 ? "leader" : "follower"
-                replica.leader = 1
-                replica.voters = [1, 2, 3]
-                var list = GroupList(host: id)
-                list.replicas = id == 4 ? [] : [replica]
-                list.unreachableHosts = id == 1 ? [] : unreached.filter { $0 != id }
-                return list
-            }
-            return GroupTable(lists.map { ("host \($0.host)", .success($0)) })
-        }
-        let moves = [HostRetirement.Move(name: "g", source: 1, target: 4)]
-        try table(unreached: [3]).checkLinks(after: moves)
-        #expect(throws: Failure.self) { try table(unreached: [2, 3, 4]).checkLinks(after: moves) }
     }
 }

@@ -36,11 +36,11 @@ struct PeerCodecTests {
             requests.append(.readIndex(question))
             question.incarnation = Incarnation(rawValue: value)
             requests.append(.readIndex(question))
-            requests.append(
-                .timeoutNow(
-                    TimeoutNowRequest(
-                        term: Term(value), leader: NodeID(value),
-                        lastLog: LogID(term: Term(value), index: LogIndex(value)))))
+            var order = TimeoutNowRequest(
+                term: Term(value), leader: NodeID(value), lastLog: LogID(term: Term(value), index: LogIndex(value)))
+            requests.append(.timeoutNow(order))
+            order.isRequested = true
+            requests.append(.timeoutNow(order))
             requests.append(
                 .append(
                     AppendRequest(
@@ -161,6 +161,7 @@ struct PeerCodecTests {
                 reply.neededState = 7
                 reply.pauseMilliseconds = 450
                 reply.missingPeers = flag ? [2, 300] : []
+                reply.roundTrips = flag ? [1: .zero, 7: .microseconds(61_234)] : [:]
                 reply.isTrapped = flag
                 reply.declinesLeadership = flag
                 reply.isWitness = !flag

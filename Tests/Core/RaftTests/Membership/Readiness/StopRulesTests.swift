@@ -116,23 +116,4 @@ struct StopRulesTests {
         group.members[4].answers = false
         #expect(unready(group) == [2, 3, 5])
     }
-
-    @Test("In the status of nodes an untested link does not count, but a release that reports none is trusted")
-    func statuses() {
-        let desk = LeaderRulesTests.leader()
-        Places.pass(.ms(300), desk, answering: [2: .ms(1), 3: .ms(1)])
-        var leader = NodeStatus(desk.state, role: .leader, cluster: "c", incarnation: Incarnation(rawValue: 1))
-        desk.rules.report(into: &leader, withPeers: true, desk.state)
-        var followers = ([2, 3] as [NodeID]).map { id in
-            var status = NodeStatus(notStarted: id, cluster: "c")
-            status.role = .follower
-            status.leader = leader.leader
-            return status
-        }
-        #expect(obstacle([1], .init([leader] + followers)) == nil)
-        #expect(obstacle([1], .init([leader, followers[0]])) == .tooFewVoters(leftCount: 1))
-        #expect(obstacle([1], .init(followers)) == .noLeader)
-        followers[0].links = MemberLinks(reached: [1], untested: [3])
-        #expect(obstacle([1], .init([leader] + followers)) == .brokenLinks([BrokenLink(from: 2, to: 3)]))
-    }
 }

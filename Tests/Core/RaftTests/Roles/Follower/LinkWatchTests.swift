@@ -35,6 +35,23 @@ struct LinkWatchTests {
         #expect(desk.state.currentTerm == 3)
     }
 
+    @Test("A late answer does not pass for a short round trip")
+    func roundTrips() {
+        var late: [ReadIndexRequest] = []
+        for _ in 0..<20 {
+            pass(answering: [])
+            var asked: [ReadIndexRequest] = []
+            for case .askReadIndex(2, let request) in desk.effects { asked.append(request) }
+            for (requests, delay) in [(late, Duration.ms(1)), (asked, .ms(29))] {
+                desk.now += delay
+                desk.step(requests.map { .reply(.readIndex(ReadIndexReply(term: 3, id: $0.id, index: nil)), from: 2) })
+            }
+            late = asked
+        }
+        let report = desk.state.linkWatch.roundTrips
+        #expect(report == [2: .ms(30)], "the link to node 3 is broken")
+    }
+
     @Test("It is unready for a link only if its leader says that the other end runs")
     func readiness() {
         func reason(_ status: NodeStatus) -> String? {

@@ -52,8 +52,10 @@ struct LeaderRulesTransferTests {
                 phase: .vote, term: term, candidate: candidate, lastLog: LogID(3, 3), round: 5, isTransfer: true))
     }
 
-    static func order(_ target: NodeID, last: LogID = LogID(3, 3)) -> Act {
-        .timeoutNow(target, TimeoutNowRequest(term: 3, leader: 1, lastLog: last))
+    static func order(_ target: NodeID, last: LogID = LogID(3, 3), isRequested: Bool = false) -> Act {
+        var request = TimeoutNowRequest(term: 3, leader: 1, lastLog: last)
+        request.isRequested = isRequested
+        return .timeoutNow(target, request)
     }
 
     // MARK: On request
@@ -65,7 +67,9 @@ struct LeaderRulesTransferTests {
         let desk = Leaders.leader()
         let caller = Caller()
         desk.step([.command("a")])
-        desk.expect(.transfer(to: 2, caller.completion), .stay, [.note(.info), Self.order(2, last: LogID(4, 3))])
+        desk.expect(
+            .transfer(to: 2, caller.completion), .stay,
+            [.note(.info), Self.order(2, last: LogID(4, 3), isRequested: true)])
         #expect(!desk.rules.mayConfirmReads && desk.rules.lease.isOver)
         desk.expect(.command("b"), .stay, [.fail(1, .notLeader)])
         desk.expect(.read(PendingCall()))
@@ -84,7 +88,7 @@ struct LeaderRulesTransferTests {
         let desk = try Self.leader(isSettled: false)
         desk.expect(.transfer(to: 2, Caller().completion), .stay, [.note(.info)])
         #expect(!desk.rules.lease.isOver)
-        #expect(desk.step([Leaders.accepted(2, 3)]).acts.contains(Self.order(2)))
+        #expect(desk.step([Leaders.accepted(2, 3)]).acts.contains(Self.order(2, isRequested: true)))
     }
 
     @Test("A transfer that fails is given up after an election timeout, and reads continue")
@@ -94,7 +98,7 @@ struct LeaderRulesTransferTests {
         desk.step([.transfer(to: 2, caller.completion), .read(PendingCall())])
         #expect(desk.rules.transfer?.isSent == true)
         let acts = Self.pass(.ms(900), desk)
-        #expect(acts.contains(Self.order(2)), "the order may have been lost, so it is repeated")
+        #expect(acts.contains(Self.order(2, isRequested: true)), "the order may have been lost, so it is repeated")
         let end = desk.step([Leaders.beats(2, round: 0)]).acts
         #expect(end.isEmpty, "the read still waits")
         desk.now += .ms(100)
@@ -148,7 +152,8 @@ struct LeaderRulesTransferTests {
         #expect(refusal(far, 2) == .targetLags)
         far.step([Leaders.accepted(2, 4)])
         far.expect(
-            .transfer(to: 2, Caller().completion), .stay, [.note(.info), Self.order(2, last: LogID(5, 3))])
+            .transfer(to: 2, Caller().completion), .stay,
+            [.note(.info), Self.order(2, last: LogID(5, 3), isRequested: true)])
 
         let joint = Leaders.leader(nextVoters: [1, 2], isSettled: false)
         #expect(refusal(joint, 2) == .changeInProgress)
@@ -309,7 +314,7 @@ struct LeaderRulesTransferTests {
         let desk = try Self.leader { $0.environment.mayFreeSpace = { $0.first == 0 } }
         func isFinal(_ command: UInt8 = 1) -> Bool {
             let proposal = Proposal(payload: [command], call: PendingCall())
-            return desk.rules.refusal(of: proposal, for: RaftError(.outOfSpace, "full"), desk.state).isQuorumFull
+            return desk.rules.lackOfRoom(for: proposal, desk.state)?.isQuorumFull == true
         }
         desk.step([Self.beats(2, isFull: true), Self.beats(3, isFull: false), Self.shortage])
         #expect(!isFinal())
@@ -326,13 +331,49 @@ struct LeaderRulesTransferTests {
         #expect(takesWrite())
         func isRefused() -> Bool {
             let proposal = Proposal(payload: [1], call: PendingCall())
-            return desk.rules.refusalForFullVoters(of: proposal, desk.state)?.isQuorumFull == true
+            return desk.rules.lackOfRoom(for: proposal, desk.state)?.isQuorumFull == true
         }
         #expect(!isRefused())
         desk.step([Self.beats(3, isFull: true)])
         #expect(isRefused() && !takesWrite())
         desk.step([Self.beats(2, isFull: false)])
         #expect(!isRefused())
+    }
+
+    @Test("A silent voter only delays the refusal of writes", arguments: [false, true])
+    func silentVoter(isLeaderFull: Bool) throws {
+        let desk = try Self.leader()
+        desk.step([isLeaderFull ? Self.shortage : .command("x")])
+        if let write = desk.lastWrite { desk.step([.durable(write)]) }
+        func refusal(after duration: Duration) -> RaftError? {
+            desk.now += duration
+            desk.step([Self.beats(2, isFull: true)])
+            return desk.rules.lackOfRoom(for: Proposal(payload: [1], call: PendingCall()), desk.state)
+        }
+        #expect(refusal(after: .seconds(1))?.isQuorumFull != true)
+        let late = try #require(refusal(after: .seconds(2)))
+        #expect(late.isQuorumFull)
+        #expect(late.message.contains("the nodes [3] do not answer"))
+    }
+
+    @Test("A request that names no target does not choose a full voter")
+    func toAnyFull() throws {
+        let desk = try Self.leader()
+        let caller = Caller()
+        desk.step([Self.beats(2, isFull: true), Self.beats(3, isFull: true), .transfer(to: nil, caller.completion)])
+        #expect(caller.error?.code == .noSuccessor)
+    }
+
+    @Test("A stopping leader prefers a successor near a quorum", arguments: [2, 3] as [NodeID])
+    func nearSuccessor(near: NodeID) throws {
+        let desk = try Self.leader()
+        for peer: NodeID in [2, 3] {
+            var reply = HeartbeatReply(term: 3, stream: Leaders.stream(peer), round: 0, isRejected: false)
+            reply.missingPeers = []
+            reply.roundTrips = [1: .ms(peer == near ? 10 : 60), peer == 2 ? 3 : 2: .ms(80)]
+            desk.step([.reply(.heartbeat(reply), from: peer)])
+        }
+        #expect(desk.step([.stop(Caller().completion)]).acts.contains(Self.order(near)))
     }
 
     @Test("Leadership is not transferred to a member with a full disk, by preference or on request")
