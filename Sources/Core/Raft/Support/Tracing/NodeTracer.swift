@@ -14,7 +14,17 @@ public protocol NodeTracer: AnyObject, Sendable {
     /// - Returns: Nil for no such span. What follows is then a child of `parent`.
     func beginSpan(_ name: String, under parent: TraceContext, on node: NodeID) -> (any CallSpan)?
     /// Runs `body`, which does an effect, with `span` as the span of its task.
-    func withCurrentSpan(_ span: TraceContext, _ body: @Sendable () async throws -> Void) async throws
+    func withCurrentSpan(
+        _ span: TraceContext, _ body: nonisolated(nonsending) @Sendable () async throws -> Void
+    ) async throws
+    // A closure type without `nonisolated(nonsending)` is `@concurrent` in a module that lacks the feature
+    // NonisolatedNonsendingByDefault. Such a method does not match the requirement above, and Swift does not warn. It
+    // matches this one, which the default of the other calls. `borrowing` only lets Swift accept the overload, and the
+    // attribute keeps it from the calls that programs make.
+    @_spi(ConcurrentSpelling)
+    func withCurrentSpan(
+        _ span: borrowing TraceContext, _ body: @concurrent @Sendable () async throws -> Void
+    ) async throws
     /// Traces the calls that the program on a host makes to its groups.
     var callTracer: (any CallTracer)? { get }
 }
@@ -23,8 +33,18 @@ extension NodeTracer {
     /// Begins no span.
     public func beginSpan(_ name: String, under parent: TraceContext, on node: NodeID) -> (any CallSpan)? { nil }
 
+    /// Calls the tracer's method of this name whose closure is `@concurrent`. Without one, it only runs `body`.
+    public func withCurrentSpan(
+        _ span: TraceContext, _ body: nonisolated(nonsending) @Sendable () async throws -> Void
+    ) async throws {
+        try await withCurrentSpan(span) { @concurrent in try await body() }
+    }
+
     /// Only runs `body`.
-    public func withCurrentSpan(_ span: TraceContext, _ body: @Sendable () async throws -> Void) async throws {
+    @_disfavoredOverload
+    public func withCurrentSpan(
+        _ span: borrowing TraceContext, _ body: @concurrent @Sendable () async throws -> Void
+    ) async throws {
         try await body()
     }
 
