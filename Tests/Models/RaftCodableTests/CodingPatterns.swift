@@ -42,7 +42,8 @@ enum CodingPatterns {
         init(_ random: inout RandomValues) {
             amount = Decimal(random.below(2000) - 1000) / random.pick([1, 3, 8, 100])
             link = URL(string: "https://example.org/a%20b?n=\(random.below(9))")
-            date = Date(timeIntervalSince1970: Double(random.below(1 << 40)) / random.pick([-100, 1, 7, 1000]))
+            // Readable JSON has no dates after the year 9999.
+            date = Date(timeIntervalSince1970: Double(random.below(1 << 37)) / random.pick([-100, 1, 7, 1000]))
             duration = .seconds(random.below(400_000) - 100_000) / random.pick([1, 7, 1000])
             data = Data([UInt8(random.below(256))])
         }

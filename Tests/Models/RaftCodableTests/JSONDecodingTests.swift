@@ -61,7 +61,7 @@ struct JSONDecodingTests {
                 "speed: expected an object with one case of Speed; speed.fast: no such field or case"
             ),
             (#""speed":{"within":{"days":256}}"#, "speed.within.days: expected an integer from 0 to 255, found 256"),
-            (#""label":"0x1""#, "label: expected a list for Data, found a string"),
+            (#""label":"0x1""#, #"label: expected bytes in hexadecimal, such as "0x01ff", found a string"#),
             (#""delay":[0]"#, "delay.1: expected an integer, found nothing"),
             (#""count":2"#, "count: expected this field once, found it twice"),
         ] {
@@ -116,19 +116,83 @@ struct JSONDecodingTests {
     func extremeValues() throws {
         let relative = URL(string: "b", relativeTo: URL(string: "https://a.example"))
         for invoice in [
-            Invoice(amount: .nan, due: .distantPast, grace: .zero, link: relative),
+            Invoice(amount: .nan, grace: .zero, link: relative),
             Invoice(amount: .greatestFiniteMagnitude, due: .distantFuture, grace: .seconds(Int64.min)),
-            Invoice(amount: 0, due: Date(timeIntervalSinceReferenceDate: .infinity), grace: .nanoseconds(-1)),
-            Invoice(amount: .leastNonzeroMagnitude, due: Date(timeIntervalSinceReferenceDate: -1e-20)),
+            Invoice(amount: 0, grace: .nanoseconds(-1)),
+            Invoice(amount: .leastNonzeroMagnitude),
         ] {
             #expect(try CodedValue.value(Invoice.self, fromJSON: CodedValue.json(invoice, style: .readable)) == invoice)
         }
     }
 
+    @Test("A date is always written as text, within the years 1 to 9999 and to the nanosecond")
+    func datesAsText() throws {
+        let lastOfPython = try CodedValue.value(Date.self, fromJSON: #""9999-12-31T23:59:59.999999Z""#)
+        let cases: [(seconds: Double, text: String)] = [
+            (Date.distantPast.timeIntervalSinceReferenceDate, "0001-01-01T00:00:00Z"),
+            (-.infinity, "0001-01-01T00:00:00Z"),
+            (lastOfPython.timeIntervalSinceReferenceDate, "9999-12-31T23:59:59.999999Z"),
+            (1e300, "9999-12-31T23:59:59.999999Z"),
+            (0.1 + 0.2, "2001-01-01T00:00:00.300000000Z"),
+            (-1e-20, "2001-01-01T00:00:00.000000000Z"),
+            (.nan, "nan"),
+        ]
+        for (seconds, text) in cases {
+            let date = Date(timeIntervalSinceReferenceDate: seconds)
+            #expect(try CodedValue.json(date, style: .readable) == "\"\(text)\"")
+        }
+        #expect(try CodedValue.json(Date.distantPast) == "-63114076800.0")
+    }
+
+    @Test("A whole number with a point, a decimal in a string, an offset without a colon and a BOM are read")
+    func usualForms() throws {
+        let integers = try CodedValue.value([Int].self, fromJSON: "[2.0, -2.50e1, 1E3, -0.0, 9007199254740993.0]")
+        #expect(integers == [2, -25, 1000, 0, 9_007_199_254_740_993])
+        let usual = "\u{FEFF}" + #"{"amount":"12.50","due":"2001-01-01T01:00:07+0100"}"#
+        let invoice = Invoice(amount: 12.5, due: Date(timeIntervalSinceReferenceDate: 7))
+        #expect(try CodedValue.value(Invoice.self, fromJSON: usual) == invoice)
+
+        #expect(refusal(of: "[2.0,256.0]", as: [UInt8].self) == "1: expected an integer from 0 to 255, found 256.0")
+        for json in ["2.0000000000000000001", "1e-1", "1e19", "1e999", #""2""#] {
+            #expect(refusal(of: json, as: Int.self)?.hasPrefix("expected an integer") == true)
+        }
+    }
+
+    @Test("A type that tries several forms gets the one that needs no conversion")
+    func alternatives() throws {
+        struct Cell: Decodable {
+            let form: String
+
+            init(from decoder: any Decoder) throws {
+                let box = try decoder.singleValueContainer()
+                let types: [any Decodable.Type] = [Int.self, Decimal.self, String.self]
+                form = types.first { (try? box.decode($0)) != nil }.map { "\($0)" } ?? ""
+            }
+        }
+        let cells = try CodedValue.value([Cell].self, fromJSON: #"[2, 2.0, "007"]"#)
+        #expect(cells.map(\.form) == ["Int", "\(Decimal.self)", "String"])
+    }
+
+    @Test("A number for a date is accepted unless that is turned off, and noted if it looks like a Unix time")
+    func numericDates() throws {
+        let json = #"{"a":[{"due":1801387800},{"due":1801387800123}],"b":[{"due":823080600},{"due":63113904000}]}"#
+        let dates = NumericDates()
+        let invoices = try CodedValue.value([String: [Invoice]].self, fromJSON: json, dates: dates)
+        #expect(invoices["a"]?.first?.due == Date(timeIntervalSinceReferenceDate: 1_801_387_800))
+        #expect(dates.unixTimeFields == ["a.*.due"])
+
+        let error = #expect(throws: RaftError.self) {
+            try CodedValue.value(Invoice.self, fromJSON: #"{"due":5}"#, dates: NumericDates(areAccepted: false))
+        }
+        #expect(error?.message == #"due: expected a time such as "2027-01-31T09:30:00Z", found 5"#)
+    }
+
     @Test("A readable form that is wrong, or would be rounded, is refused")
     func wrongReadableValues() {
         let wrong = [
-            "amount": ["1e200", "1e-200", "1e99999999999", "0." + String(repeating: "7", count: 40), #""1""#],
+            "amount": [
+                "1e200", "1e-200", "1e99999999999", "0." + String(repeating: "7", count: 40), #""1,5""#, #""""#,
+            ],
             "due": [#""2027-02-29T00:00:00Z""#, #""2027-01-01T00:00:00""#, #""2027-13-01T00:00:00Z""#, #""""#],
             "grace": [
                 "5", #""5""#, #""""#, #""-""#, #""1y""#, #""1s ""#, #""0.0000000001ns""#, #""9999999999999999d""#,

@@ -4,9 +4,22 @@ extension CodedValue {
     /// Decodes JSON of either style. A field that the type does not have is an error, because it may be a mistyped optional one.
     ///
     /// - Throws: an error with a `jsonFault`.
-    package static func value<Value: Decodable>(_ type: Value.Type, fromJSON json: String) throws(RaftError) -> Value {
+    package static func value<Value: Decodable>(
+        _ type: Value.Type, fromJSON json: String, dates: NumericDates = NumericDates()
+    ) throws(RaftError) -> Value {
         do {
-            return try withEnoughStack(for: .command) { try value(type, from: JSONNode.parse(json, maximumDepth: $0)) }
+            return try withEnoughStack(for: .command) { depth in
+                // Numbers are converted only if the text fits in no other way. A type that tries several forms in turn
+                // must not take the string "007" for a Decimal, or 2.0 for an Int, if it has a better case for them.
+                let exact = JSONNodeDecoder.Pass(convertsNumbers: false, dates: dates)
+                do {
+                    return try value(type, from: JSONNode.parse(json, maximumDepth: depth), in: exact)
+                } catch {
+                    guard exact.hasRefusedConvertible else { throw error }
+                    let converting = JSONNodeDecoder.Pass(convertsNumbers: true, dates: dates)
+                    return try value(type, from: JSONNode.parse(json, maximumDepth: depth), in: converting)
+                }
+            }
         } catch {
             let fault = error as? JSONFault ?? JSONFault(reason: reason(error))
             throw RaftError(
@@ -41,9 +54,11 @@ extension CodedValue {
     /// - Returns: nil if the bytes are no such value.
     package static func json(of bytes: ArraySlice<UInt8>) -> String? { JSONWriter(.coded).json(of: bytes) }
 
-    private static func value<Value: Decodable>(_ type: Value.Type, from root: JSONNode) throws -> Value {
+    private static func value<Value: Decodable>(
+        _ type: Value.Type, from root: JSONNode, in pass: JSONNodeDecoder.Pass
+    ) throws -> Value {
         let value: Value
-        do { value = try JSONNodeDecoder(node: root, target: type).value(type) } catch {
+        do { value = try JSONNodeDecoder(pass: pass, node: root, target: type).value(type) } catch {
             var fault = fault(for: error, in: root)
             if let unknown = root.firstUnknownField {
                 fault.reason += "; \(JSONFault(path: unknown.path, reason: "no such field or case"))"

@@ -2,22 +2,32 @@
 enum DateText {
     private static let secondsPerDay = 86_400
 
-    /// Returns the time in UTC, with as many digits as it takes to read the same value back. Nil if nanoseconds do not
-    /// suffice, or the year is not from 1 to 9999.
+    /// Returns the time in UTC, with as many digits as it takes to read the same value back, but at most nine. Nil for NaN.
+    ///
+    /// A time outside the years 1 to 9999, such as `Date.distantPast`, becomes the nearest one within them, because the
+    /// date types of many languages hold no others.
     static func text(ofSeconds seconds: Double) -> String? {
-        let firstDay = days(before: 1)
-        let range = Double(firstDay * secondsPerDay)..<Double(days(before: 10_000) * secondsPerDay)
-        guard range.contains(seconds) else { return nil }
+        guard !seconds.isNaN else { return nil }
+        guard seconds < Double(days(before: 10_000) * secondsPerDay) else { return "9999-12-31T23:59:59.999999Z" }
+        let seconds = max(seconds, Double(days(before: 1) * secondsPerDay))
         let whole = seconds.rounded(.down)
-        let (dayCount, time) = (Int(whole) - firstDay * secondsPerDay).quotientAndRemainder(dividingBy: secondsPerDay)
-        let clock = [time / 3600, time / 60 % 60, time % 60].map { $0.padded(toDigits: 2) }.joined(separator: ":")
-        let start = "\(date(ofDay: firstDay + dayCount))T\(clock)"
-        if seconds == whole { return start + "Z" }
-        for (digitCount, scale) in [(3, 1e3), (6, 1e6), (9, 1e9)] {
-            let text = "\(start).\(Int(((seconds - whole) * scale).rounded()).padded(toDigits: digitCount))Z"
+        if seconds == whole { return text(ofWhole: Int(whole), fraction: "") }
+        func rounded(toDigits count: Int, scale: Int) -> String {
+            let units = Int(((seconds - whole) * Double(scale)).rounded())
+            return text(ofWhole: Int(whole) + units / scale, fraction: "." + (units % scale).padded(toDigits: count))
+        }
+        for (digitCount, scale) in [(3, 1000), (6, 1_000_000)] {
+            let text = rounded(toDigits: digitCount, scale: scale)
             if Self.seconds(in: text) == seconds { return text }
         }
-        return nil
+        return rounded(toDigits: 9, scale: 1_000_000_000)
+    }
+
+    private static func text(ofWhole seconds: Int, fraction: String) -> String {
+        let firstDay = days(before: 1)
+        let (dayCount, time) = (seconds - firstDay * secondsPerDay).quotientAndRemainder(dividingBy: secondsPerDay)
+        let clock = [time / 3600, time / 60 % 60, time % 60].map { $0.padded(toDigits: 2) }.joined(separator: ":")
+        return "\(date(ofDay: firstDay + dayCount))T\(clock)\(fraction)Z"
     }
 
     /// Nil unless the text is a valid time that ends with `Z` or an offset. A local time would differ from host to host.
@@ -83,8 +93,9 @@ enum DateText {
             return value
         }
 
-        mutating func hoursAndMinutes() -> Int? {
-            guard let hours = number(0...23), take(":"), let minutes = number(0...59) else { return nil }
+        /// - Parameter needsColon: false for an offset, which `strftime` writes as `+0100`.
+        mutating func hoursAndMinutes(needsColon: Bool = true) -> Int? {
+            guard let hours = number(0...23), take(":") || !needsColon, let minutes = number(0...59) else { return nil }
             return 3600 * hours + 60 * minutes
         }
 
@@ -97,8 +108,8 @@ enum DateText {
 
         mutating func offset() -> Int? {
             if take("Zz") { return 0 }
-            if take("+") { return hoursAndMinutes() }
-            return take("-") ? hoursAndMinutes().map { -$0 } : nil
+            if take("+") { return hoursAndMinutes(needsColon: false) }
+            return take("-") ? hoursAndMinutes(needsColon: false).map { -$0 } : nil
         }
     }
 }

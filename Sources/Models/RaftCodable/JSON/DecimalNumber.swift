@@ -24,6 +24,13 @@ struct DecimalNumber {
         self.exponent = exponent
         isNegative = text.first == "-"
     }
+
+    /// The number without a point or an exponent; nil if it has a fraction.
+    var integerText: String? {
+        guard exponent >= 0 else { return nil }
+        let sign = isNegative ? "-" : ""
+        return "\(sign)\(mantissa)\(String(repeating: "0", count: Int(exponent)))"
+    }
 }
 
 extension StringProtocol {

@@ -29,7 +29,11 @@ final class JSONNode {
 
     /// - Throws: ``JSONFault`` unless the text is exactly one value, and ``CBOR/TooDeep``.
     static func parse(_ text: String, maximumDepth: Int) throws -> JSONNode {
-        var parser = Parser(scanner: JSONScanner(Array(text.utf8)[...], isStrict: true), maximumDepth: maximumDepth)
+        var bytes = Array(text.utf8)[...]
+        // Tools on Windows begin a text with a byte order mark, which a parser may ignore (RFC 8259 §8.1).
+        let mark = "\u{FEFF}".utf8
+        if bytes.starts(with: mark) { bytes.removeFirst(mark.count) }
+        var parser = Parser(scanner: JSONScanner(bytes, isStrict: true), maximumDepth: maximumDepth)
         let node = try parser.value()
         guard parser.scanner.peek() == nil else { throw parser.expected("the end") }
         return node

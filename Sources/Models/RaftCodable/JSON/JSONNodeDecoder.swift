@@ -2,6 +2,27 @@
 ///
 /// It reads both styles of ``JSONWriter``, so a reply can be sent back.
 struct JSONNodeDecoder: Decoder {
+    /// One attempt to decode a text.
+    final class Pass {
+        /// Whether `2.0` is an integer, and `"12.50"` a `Decimal`.
+        let convertsNumbers: Bool
+        let dates: NumericDates
+        /// Whether it has refused a value that a pass with ``convertsNumbers`` would take.
+        var hasRefusedConvertible = false
+
+        init(convertsNumbers: Bool, dates: NumericDates) {
+            self.convertsNumbers = convertsNumbers
+            self.dates = dates
+        }
+
+        /// Returns whether a convertible value may be taken, and notes it if not.
+        func allowsConversion() -> Bool {
+            if !convertsNumbers { hasRefusedConvertible = true }
+            return convertsNumbers
+        }
+    }
+
+    let pass: Pass
     let node: JSONNode
     var codingPath: [any CodingKey] = []
     /// The innermost type that is being decoded.
@@ -21,8 +42,21 @@ struct JSONNodeDecoder: Decoder {
         if type == Float.self { return exactCast(try number(Float.self)) }
         if let whole = type as? any FixedWidthInteger.Type { return try integer(whole) }
         guard let readable = ReadableType(type) else { return try own(type) }
-        guard let coded = readable.codedForm(of: node) else { throw mismatch(readable.expectation) }
-        return try JSONNodeDecoder(node: coded, codingPath: codingPath, target: type).own(type)
+        guard let coded = readable.codedForm(of: node), admits(as: readable) else {
+            throw mismatch(readable.expectation)
+        }
+        return try JSONNodeDecoder(pass: pass, node: coded, codingPath: codingPath, target: type).own(type)
+    }
+
+    /// Decides about the forms that not every pass takes.
+    private func admits(as type: ReadableType) -> Bool {
+        switch (type, node.content) {
+        case (.decimal, .string): return pass.allowsConversion()
+        case (.date, .number(let digits)):
+            pass.dates.note(digits, at: codingPath)
+            return pass.dates.areAccepted
+        default: return true
+        }
     }
 
     /// Decodes a value by its own conformance.
@@ -30,7 +64,8 @@ struct JSONNodeDecoder: Decoder {
         // A wrapper, such as an optional, has read the same node.
         node.isRead = false
         let value: Value
-        do { value = try Value(from: JSONNodeDecoder(node: node, codingPath: codingPath, target: type)) } catch {
+        let decoder = JSONNodeDecoder(pass: pass, node: node, codingPath: codingPath, target: type)
+        do { value = try Value(from: decoder) } catch {
             node.hasOwnError = !(error is DecodingError)
             throw error
         }
@@ -44,10 +79,14 @@ struct JSONNodeDecoder: Decoder {
     }
 
     private func integer<Integer: FixedWidthInteger, Same>(_ type: Integer.Type) throws -> Same {
-        guard case .number(let text) = node.content, text.dropFirst().allSatisfy(\.isNumber) else {
-            throw mismatch(Self.form(of: type))
+        guard case .number(var digits) = node.content else { throw mismatch(Self.form(of: type)) }
+        if !digits.dropFirst().allSatisfy(\.isNumber) {
+            guard let whole = DecimalNumber(digits)?.integerText, pass.allowsConversion() else {
+                throw mismatch(Self.form(of: type))
+            }
+            digits = whole
         }
-        guard let value = Integer(text) else { throw mismatch("an integer from \(type.min) to \(type.max)") }
+        guard let value = Integer(digits) else { throw mismatch("an integer from \(type.min) to \(type.max)") }
         return exactCast(value)
     }
 
@@ -61,7 +100,7 @@ struct JSONNodeDecoder: Decoder {
     }
 
     private func inner(_ node: JSONNode, at key: any CodingKey) -> JSONNodeDecoder {
-        JSONNodeDecoder(node: node, codingPath: codingPath + [key], target: target)
+        JSONNodeDecoder(pass: pass, node: node, codingPath: codingPath + [key], target: target)
     }
 
     // MARK: Errors
@@ -111,7 +150,10 @@ struct JSONNodeDecoder: Decoder {
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         node.isRead = true
         if case .list(let elements) = node.content { return Unkeyed(decoder: self, elements: elements) }
-        guard let bytes else { throw mismatch("a list for \(target)") }
+        guard let bytes else {
+            let takesBytes = target == [UInt8].self || TypeForm(of: target) == .data
+            throw mismatch(takesBytes ? #"bytes in hexadecimal, such as "0x01ff""# : "a list for \(target)")
+        }
         return Unkeyed(decoder: self, elements: bytes.map { JSONNode(.number("\($0)")) })
     }
 

@@ -25,7 +25,8 @@ enum ReadableType {
         }
     }
 
-    /// Nil if no readable form is read back as the same value, as for a URL with a base.
+    /// Nil if no readable form is read back as the same value, as for a URL with a base. A date always has one, unless
+    /// it is NaN.
     func readableForm(of value: some Encodable) -> JSONNode.Content? {
         func coded<Form: Decodable>(as _: Form.Type) -> Form? {
             try? CodedValue.message(Form.self, from: CodedValue.message(value), isStrict: true)
@@ -46,7 +47,7 @@ enum ReadableType {
         case (.decimal, .object), (.url, .object), (.date, .number), (.duration, .list): node
         case (.date, .string(let text)) where JSONNode.nonFiniteNumbers.contains(text): node
         case (.duration, .string(let text)) where text.hasPrefix("0x"): node
-        case (.decimal, .number(let digits)): DecimalNumber(digits).map(Self.node)
+        case (.decimal, .number(let digits)), (.decimal, .string(let digits)): DecimalNumber(digits).map(Self.node)
         case (.url, .string): JSONNode(.object(["relative": node]))
         case (.date, .string(let text)): DateText.seconds(in: text).map(Self.number)
         case (.duration, .string(let text)): DurationText.attoseconds(in: text).map(Self.halves)

@@ -40,14 +40,18 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         try await read(query(named: name, json: json), consistency, timeout: timeout)
     }
 
-    package func message(named name: String, json: String) throws(RaftClientError) -> any ActorMessage {
-        do { return try Service.message(named: name, of: kind, json: json) } catch {
+    package func message(
+        named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
+    ) throws(RaftClientError) -> any ActorMessage {
+        do { return try Service.message(named: name, of: kind, json: json, dates: dates) } catch {
             throw RaftClientError(.refused, error.message).about(ActorNames.message(name, to: kind, id))
         }
     }
 
-    package func query(named name: String, json: String) throws(RaftClientError) -> any ActorQuery {
-        do { return try Service.query(named: name, of: kind, json: json) } catch {
+    package func query(
+        named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
+    ) throws(RaftClientError) -> any ActorQuery {
+        do { return try Service.query(named: name, of: kind, json: json, dates: dates) } catch {
             throw RaftClientError(.refused, error.message).about(ActorNames.query(name, of: kind, id))
         }
     }
