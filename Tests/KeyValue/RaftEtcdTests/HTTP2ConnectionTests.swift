@@ -177,6 +177,7 @@ struct HTTP2ConnectionTests {
         let headers: HPACKHeaders = [":method": "GET", ":scheme": "https", ":path": "/health", ":authority": "a"]
         try lab.write(id, .headers(.init(headers: headers, endStream: true)))
         #expect(lab.headers(id)[":status"] == "200")
+        #expect(lab.headers(id)["date"]?.hasSuffix(" GMT") == true)
         #expect(String(decoding: lab.body(id), as: UTF8.self) == #"{"health":"true","reason":""}"#)
     }
 }

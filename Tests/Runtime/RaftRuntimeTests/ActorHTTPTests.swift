@@ -224,6 +224,7 @@ struct ActorHTTPTests {
             try await host(2) { second in
                 let stream = try await post("a%2Fb/entries", field: "Accept: text/event-stream", as: bob)
                 #expect(stream.text.contains("data: 0"))
+                #expect(stream.text.contains("X-Accel-Buffering: no"), "nginx passes each event on at once")
                 let reply = "1 raft://test/client/ann"
                 #expect(try await post("a%2Fb/sign", field: key, as: ann).text.contains(reply))
                 #expect(try await post("a%2Fb/sign", field: key, as: ann, to: 1).text.contains(reply))

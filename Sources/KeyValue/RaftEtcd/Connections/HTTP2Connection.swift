@@ -388,7 +388,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
             handler?.ended()
             var head: [ResponseFields.Field] = [
                 .init(":status", "\(page.status)"), .init("content-type", page.type),
-                .init("content-length", "\(page.body.count)"),
+                .init("content-length", "\(page.body.count)"), .init("date", UTC.httpText()),
             ]
             if let allow = page.allow { head.append(.init("allow", allow)) }
             codec.write(.list(head), on: stream.id, isLast: stream.isHeadRequest)
@@ -396,7 +396,10 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
         case .line(let line):
             if !stream.hasResponseHead {
                 stream.hasResponseHead = true
-                let head: [ResponseFields.Field] = [.init(":status", "200"), .init("content-type", HTTPPage.json)]
+                let head: [ResponseFields.Field] = [
+                    .init(":status", "200"), .init("content-type", HTTPPage.json), .init("date", UTC.httpText()),
+                    .init("x-accel-buffering", "no"),
+                ]
                 codec.write(.list(head), on: stream.id, isLast: false)
             }
             codec.write(line, isMessage: false, on: stream.id, isNoted: true)

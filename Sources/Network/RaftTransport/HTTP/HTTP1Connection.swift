@@ -41,6 +41,9 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
     private var timer: RepeatedTask?
     /// Whether the next response is the last. Closing an idle connection instead could lose a request on its way.
     private var shouldMove = false
+    /// The last `Date` header, and the second for which it holds.
+    private var dateText = ""
+    private var dateSecond: Int64?
 
     /// The time limits for the header of a request to arrive, and for its body.
     private static var headSeconds: Int { 10 }
@@ -282,7 +285,8 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
             if !hasBegun {
                 // Without a length, the parts are sent as chunks. In HTTP/1.0 they end with the connection.
                 let isKeptAlive = isKeptAlive && version == .http1_1
-                begin(.ok, HTTPHeaders([("Content-Type", service.streamType)]), isKeptAlive)
+                // Without the second header, nginx keeps the lines until its buffer is full.
+                begin(.ok, ["Content-Type": service.streamType, "X-Accel-Buffering": "no"], isKeptAlive)
                 phase = .answering(hasBegun: true, isKeptAlive: isKeptAlive)
             }
             enqueue(line, for: exchange.observer)
@@ -299,12 +303,23 @@ final class HTTP1Connection<Service: HTTPService>: ChannelInboundHandler, @unche
 
     private func begin(_ status: HTTPResponseStatus, _ headers: HTTPHeaders, _ isKeptAlive: Bool) {
         var headers = headers
+        headers.add(name: "Date", value: currentDate())
         if !isKeptAlive {
             headers.add(name: "Connection", value: "close")
         } else if version == .http1_0 {
             headers.add(name: "Connection", value: "keep-alive")
         }
         write(.head(HTTPResponseHead(version: version, status: status, headers: headers)))
+    }
+
+    /// A busy connection sends thousands of responses within one second.
+    private func currentDate() -> String {
+        let now = UTC.now
+        if now != dateSecond {
+            dateSecond = now
+            dateText = UTC.httpText(now)
+        }
+        return dateText
     }
 
     private func finish(_ body: [UInt8], _ isKeptAlive: Bool) {

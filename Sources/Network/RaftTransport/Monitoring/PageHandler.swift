@@ -48,6 +48,7 @@ final class PageHandler: ChannelInboundHandler {
         hasAnswered = true
         let headers: HTTPHeaders = [
             "Content-Type": Self.contentType, "Content-Length": "\(text.utf8.count)", "Connection": "close",
+            "Date": UTC.httpText(),
         ]
         context.write(wrapOutboundOut(.head(.init(version: .http1_1, status: status, headers: headers))), promise: nil)
         if !isBodyless {

@@ -185,6 +185,7 @@ struct TransportMetricsTests {
             #expect(
                 answer?.hasPrefix("HTTP/1.1 200 OK\r\n") == true && answer?.hasSuffix("\r\n\r\nraft_term 9\n") == true)
             #expect(answer?.contains("Content-Type: text/plain; version=0.0.4") == true)
+            #expect(answer?.contains("Date: ") == true)
         }
         #expect(try await ask(lab, .metrics, "GET /metrics?x=1 HTTP/1.1\r\nHost: x\r\n\r\n")?.contains(" 200 ") == true)
         #expect(try await ask(lab, .metrics, "GET /x HTTP/1.1\r\nHost: x\r\n\r\n")?.contains(" 404 ") == true)
