@@ -1,3 +1,4 @@
+import Foundation
 import NIOCore
 import NIOEmbedded
 import TestSupport
@@ -14,6 +15,7 @@ private struct Shelf: ReplicatedActor {
     struct Put: ActorMessage {
         static let name = "put"
         var counts: [Int]?
+        var dates: [String: Date]?
         func apply(to shelf: inout Shelf) {}
     }
     struct Both: ActorMessage, ActorQuery {
@@ -29,12 +31,19 @@ private enum Shop: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-/// Answers each call with its name and its key.
+private enum StrictShop: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Shelf.self]
+    static let acceptsNumericDates = false
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
+/// Answers each call with its name and its key, or with the words "a stream".
 private struct Echo: ActorHTTPService.Server {
-    let hasEnded = false
+    var hasEnded = false
     func recordRefusal(of caller: Principal, _ reason: String) {}
     func take(_ call: HTTPCall) {
         do { _ = try call.encode(nil) } catch { call.fail(HTTPFailure(error)) }
+        guard call.stream == nil else { return call.succeed("a stream") }
         call.succeed("\(call.request.subject.text) <\(call.request.key ?? "")>")
     }
 }
@@ -43,15 +52,20 @@ private struct Lab {
     let channel = EmbeddedChannel()
     let connection: AcceptedConnection
 
-    init(monitor: CallMonitor? = nil) throws {
+    let health = HealthCheck()
+    let warnings = Locked<[String]>([])
+
+    init(_ service: (some ActorService).Type = Shop.self, monitor: CallMonitor? = nil, hasEnded: Bool = false) throws {
         var limits = TransportLimits()
         limits.maximumCallsInFlightPerCaller = 1
         limits.maximumMessageBytes = 100
         connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"), limits: limits)
         channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
-        let table = JSONCallTable(Shop.self, groups: [])
+        let logger = Logger(label: "test") { [warnings] _ in WarningLog(lines: warnings) }
         try connection.serve(
-            ActorHTTPService(server: Echo(), table: table, connection: connection, executor: nil, monitor: monitor),
+            ActorHTTPService(
+                server: Echo(hasEnded: hasEnded), table: JSONCallTable(service, groups: [], logger: logger),
+                connection: connection, executor: nil, monitor: monitor, health: health),
             on: channel)
     }
 
@@ -116,6 +130,76 @@ struct ActorHTTPServiceTests {
         #expect(try lab.send(post("shelf/a/put")).hasPrefix("HTTP/1.1 429"))
         withExtendedLifetime(slot) {}
         _ = try lab.channel.finish()
+    }
+
+    @Test("The weights in Accept choose between JSON and a stream, and a message gets JSON if that is acceptable")
+    func accept() throws {
+        let cases: [(name: String, accept: String, part: String)] = [
+            ("put", "application/json, text/event-stream", "message put"),
+            ("put", "text/event-stream, */*;q=0.1", "message put"),
+            ("put", "text/event-stream ; Q=0", "message put"),
+            ("put", "text/event-stream, */*, application/json;q=0", "notAQuery"),
+            ("both", "application/json, text/event-stream", "a stream"),
+            ("both", "application/json;q=0.5, text/event-stream;q=0.9", "a stream"),
+            ("both", "application/*, text/event-stream;charset=utf-8;q=0.9", "query shelf/both"),
+            ("both?query", "text/event-stream;q=0.000", "query shelf/both"),
+            ("both?query", "text/*", "query shelf/both"),
+        ]
+        let lab = try Lab()
+        for (name, accept, part) in cases {
+            #expect(try lab.send(post("shelf/a/\(name)", "", [json, "Accept: \(accept)"])).contains(part), "\(accept)")
+        }
+    }
+
+    @Test("Results and refusals have a date in the form of HTTP")
+    func date() throws {
+        #expect(UTC.httpText(1_801_387_805) == "Sun, 31 Jan 2027 09:30:05 GMT")
+        for request in [post("shelf/a/put"), "\u{1}nonsense"] {
+            #expect(try Lab().send(request).contains(/Date: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT/))
+        }
+    }
+
+    @Test("The health check has the two answers of raft health, and fails while the host starts or stops")
+    func health() throws {
+        func get(_ target: String, at lab: Lab) throws -> String { try lab.send("GET \(target) HTTP/1.1\r\n\r\n") }
+        let lab = try Lab()
+        #expect(try get("/readyz", at: lab).contains("starting"))
+
+        lab.health.set { $0(Readiness(serving: nil, ready: "a group has no leader")) }
+        let slot = lab.connection.beginCall()
+        #expect(try get("/readyz", at: lab).hasPrefix("HTTP/1.1 200"), "the limit of calls does not apply")
+        withExtendedLifetime(slot) {}
+        let lacking = try get("/readyz?replicas", at: lab)
+        #expect(lacking.hasPrefix("HTTP/1.1 503") && lacking.contains("a group has no leader"))
+        #expect(try get("/readyz?replica", at: lab).hasPrefix("HTTP/1.1 400"))
+
+        lab.health.set { $0(Readiness(unavailable: "its disk hangs")) }
+        #expect(try get("/readyz", at: lab).hasPrefix("HTTP/1.1 503"))
+
+        let stopping = try Lab(hasEnded: true)
+        stopping.health.set { $0(Readiness(serving: nil, ready: nil)) }
+        #expect(try get("/readyz", at: stopping).contains("stopping"))
+    }
+
+    @Test("A Unix time is logged once for each of a few fields, and a service can refuse numbers for dates")
+    func unixTimes() throws {
+        func request(_ key: String) -> String { post("shelf/a/put", #"{"dates":{"\#(key)":1801387800}}"#) }
+        let lab = try Lab()
+        for _ in 1...2 { #expect(try lab.send(request("due")).hasPrefix("HTTP/1.1 200")) }
+        let warnings = lab.warnings.withLock { $0 }
+        try #require(warnings.count == 1)
+        #expect(warnings[0].hasPrefix("message shelf/put from raft://c/client/a: the field dates.due "))
+        #expect(warnings[0].contains("Unix time"))
+        for number in 1...40 { _ = try lab.send(request("\(number)")) }
+        #expect(lab.warnings.withLock { $0.count } == NumericDates.maximumFieldCount)
+
+        let strict = try Lab(StrictShop.self)
+        let refusal = try strict.send(request("due"))
+        #expect(refusal.hasPrefix("HTTP/1.1 400") && refusal.contains(#""field":["dates","due"]"#))
+        #expect(try strict.send(post("shelf/a/put", #"{"dates":{"a":"2027-01-31T09:30:00Z"}}"#)).contains("200 OK"))
+        #expect(throws: RaftError.self) {
+            try StrictShop.message(named: "put", of: "shelf", json: #"{"dates":{"a":1}}"#)
+        }
     }
 
     @Test("Oversized, slow and malformed requests are refused before their end, and their connection is closed")

@@ -46,7 +46,8 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
     return try await withApplicationHost(
-        settings, configuration, on: platform, clients, logger, httpCalls: JSONCallTable(service, groups: layout.names),
+        settings, configuration, on: platform, clients, logger,
+        httpCalls: JSONCallTable(service, groups: layout.names, logger: logger),
         application: { name in
             if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
             return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))

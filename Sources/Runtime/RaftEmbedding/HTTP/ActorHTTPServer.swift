@@ -10,8 +10,6 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         var streams: [ObjectIdentifier: HTTPCall] = [:]
     }
 
-    private static let stopping = HTTPFailure(.unavailable, "this host is stopping; call another one")
-
     private let table: JSONCallTable
     private let isTracing: Bool
     private let audit: AuditLog
@@ -41,8 +39,9 @@ final class ActorHTTPServer: ActorHTTPService.Server {
                 ReplicaTraps($0, withoutReplicaOf: "\(template.cluster)/\(group)", on: files)
             }
         }
-        shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor] in
-            ActorHTTPService(server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor)
+        shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor, health = shared.health] in
+            ActorHTTPService(
+                server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor, health: health)
         }
     }
 
@@ -55,7 +54,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     func take(_ call: HTTPCall) {
         if call.stream != nil { state.withLock { $0.streams[ObjectIdentifier(call)] = call } }
         guard case .terminated = calls.continuation.yield(call) else { return }
-        call.fail(Self.stopping)
+        call.fail(.stopping)
         forget(call)
     }
 
@@ -87,7 +86,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     func stop() {
         calls.continuation.finish()
         // This comes first, because a connection that sees `hasEnded` closes its stream without an error event.
-        for call in state.withLock({ $0.streams }).values { call.fail(Self.stopping) }
+        for call in state.withLock({ $0.streams }).values { call.fail(.stopping) }
         state.withLock { $0.hasEnded = true }
     }
 
@@ -99,7 +98,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
             return state.withLock { $0.openCallCount -= 1 }
         }
         defer { forget(call) }
-        guard let connections = waits.take() else { return call.fail(Self.stopping) }
+        guard let connections = waits.take() else { return call.fail(.stopping) }
         await withDiscardingTaskGroup { tasks in
             tasks.addTask {
                 // The type of the machine does not matter for encoded queries.
@@ -108,7 +107,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
                 await client.close()
             }
             await stream.untilEnded()
-            if Task.isCancelled { call.fail(Self.stopping) } else { call.end(.cancelled) }
+            if Task.isCancelled { call.fail(.stopping) } else { call.end(.cancelled) }
             tasks.cancelAll()
         }
         for spare in waits.giveBack(connections) { await spare.close() }
@@ -157,7 +156,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         if failure.reason == .notAuthorized {
             recordRefusal(of: call.caller, "may not call over HTTP: \(call.request.subject.text)")
         }
-        call.fail(Task.isCancelled && failure.reason == .unavailable ? Self.stopping : failure)
+        call.fail(Task.isCancelled && failure.reason == .unavailable ? .stopping : failure)
     }
 }
 

@@ -15,6 +15,7 @@ struct ActorHTTPService: HTTPService {
     /// Each connection has its own, so that a program's code that hangs there stops no other.
     let executor: (any TaskExecutor)?
     var monitor: CallMonitor?
+    var health = HealthCheck()
 
     var streamType: String { EventStream.mediaType }
     /// Below the limit of other messages, because JSON takes many times its size while it is decoded.
@@ -26,24 +27,42 @@ struct ActorHTTPService: HTTPService {
 
     func begin(_ head: HTTPHead, body: [UInt8], answers: AnswerQueue<Answer>) -> HTTPExchange {
         do throws(HTTPFailure) {
-            guard let request = try ActorRequest(head, table) else {
-                answers.post(.result(Array(table.listing.utf8), isQuery: true))
-                return HTTPExchange()
+            switch try HTTPRoute(head, table) {
+            case .listing: answers.post(.result(Array(table.listing.utf8), isQuery: true))
+            case .health(let includesReplicas): checkHealth(includesReplicas: includesReplicas, answers: answers)
+            case .call(let request): return try begin(request, body: body, answers: answers)
             }
-            let slot: CallSlot
-            do throws(HTTPFailure) { slot = try admit(request) } catch {
-                monitor?.count(error, of: request)
-                throw error
-            }
-            let call = HTTPCall(
-                request, body: body, slot: slot, on: connection, executor: executor, monitor: monitor, answers: answers)
-            server.take(call)
-            return HTTPExchange(observer: call.stream)
         } catch {
             connection.ended(HTTPCall.method, error.reason.code)
             answers.post(.failure(error))
-            return HTTPExchange()
         }
+        return HTTPExchange()
+    }
+
+    /// A check is no call, so neither the caller's limit nor the metrics count it.
+    private func checkHealth(includesReplicas: Bool, answers: AnswerQueue<Answer>) {
+        guard !hasEnded else { return answers.post(.failure(.stopping)) }
+        health.ask { readiness in
+            if let reason = includesReplicas ? readiness.ready : readiness.serving {
+                answers.post(.failure(HTTPFailure(.unavailable, reason)))
+            } else {
+                answers.post(.result(Array("{}\n".utf8), isQuery: true))
+            }
+        }
+    }
+
+    private func begin(
+        _ request: ActorRequest, body: [UInt8], answers: AnswerQueue<Answer>
+    ) throws(HTTPFailure) -> HTTPExchange {
+        let slot: CallSlot
+        do throws(HTTPFailure) { slot = try admit(request) } catch {
+            monitor?.count(error, of: request)
+            throw error
+        }
+        let call = HTTPCall(
+            request, body: body, slot: slot, on: connection, executor: executor, monitor: monitor, answers: answers)
+        server.take(call)
+        return HTTPExchange(observer: call.stream)
     }
 
     /// The group checks the rights again. Refusing here keeps such callers from the program's decoders.

@@ -11,37 +11,33 @@ struct ActorRequest: Sendable {
     let trace: TraceContext?
     private(set) var timeout = Duration.seconds(10)
 
-    /// Returns nil for `GET /actors`.
-    init?(_ head: HTTPHead, _ table: JSONCallTable) throws(HTTPFailure) {
-        let target = try RequestTarget(head.target)
+    init(_ head: HTTPHead, _ target: RequestTarget, _ table: JSONCallTable) throws(HTTPFailure) {
         let path = target.segments
-        if path == ["actors"] {
-            guard head.method == "GET" || head.method == "HEAD" else { throw HTTPFailure(allowing: "GET, HEAD") }
-            return nil
-        }
         guard path.count == 4, path[0] == "actors" else {
-            throw HTTPFailure(.unknownPath, "use GET /actors or POST /actors/KIND/ID/NAME; write a / in an id as %2F")
+            throw HTTPFailure(
+                .unknownPath, "use GET /actors, GET /readyz or POST /actors/KIND/ID/NAME; write a / in an id as %2F")
         }
         guard head.method == "POST" else { throw HTTPFailure(allowing: "POST") }
         // A browser sends this type to another site only if that site agrees, which a host never does.
-        guard head.mediaTypes(in: "content-type") == [HTTPPage.json] else {
+        guard head.mediaTypes(in: "content-type").map(\.name) == [HTTPPage.json] else {
             throw HTTPFailure(.unsupportedMediaType, "send the header Content-Type: application/json")
         }
 
-        isStream = head.mediaTypes(in: "accept").contains(EventStream.mediaType)
-        var onlyReads = isStream
+        let accepted = AcceptedTypes(head)
+        // Only a query has a stream.
+        var onlyReads = accepted.stream > 0 && accepted.json == 0
         for parameter in target.parameters {
-            // Most libraries cannot write a parameter without an equals sign.
-            if ["query", "query=", "query=true"].contains(parameter) {
+            if RequestTarget.isFlag(parameter, named: "query") {
                 onlyReads = true
             } else {
                 timeout = try Self.timeout(in: parameter)
             }
         }
-        call = try table.call(named: path[3], of: path[1], prefersQuery: onlyReads)
+        call = try table.call(named: path[3], of: path[1], prefersQuery: onlyReads || accepted.stream > 0)
         guard call.isQuery || !onlyReads else {
             throw HTTPFailure(.notAQuery, "\(call.name) is a message; ?query and text/event-stream are for queries")
         }
+        isStream = call.isQuery && accepted.stream > 0 && accepted.stream >= accepted.json
         id = path[2]
         guard (1...255).contains(id.utf8.count) else {
             throw HTTPFailure(.invalidID, "the actor's id has \(id.utf8.count) bytes; it must have 1 to 255")
@@ -79,19 +75,5 @@ struct ActorRequest: Sendable {
     /// The same as for this call from any other client, so that one hold covers both.
     var subject: TrapSubject {
         call.isQuery ? TrapSubject(query: call.fullName, of: id) : TrapSubject(message: call.name, to: call.kind, id)
-    }
-}
-
-extension HTTPHead {
-    /// The types that a header lists, without their parameters.
-    fileprivate func mediaTypes(in name: String) -> [String] {
-        values(of: name).flatMap { Array($0.utf8).split(separator: UInt8(ascii: ",")) }.map { item in
-            let type = item.drop { $0 <= UInt8(ascii: " ") }.prefix {
-                $0 > UInt8(ascii: " ") && $0 != UInt8(ascii: ";")
-            }
-            let text = String(decoding: type, as: UTF8.self)
-            // Changing the case is slow, and nearly never needed.
-            return text == HTTPPage.json ? text : text.lowercased()
-        }
     }
 }

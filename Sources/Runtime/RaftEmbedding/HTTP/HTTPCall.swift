@@ -50,7 +50,7 @@ final class HTTPCall: Sendable {
             throw HTTPFailure(.invalidJSON, "the body is not UTF-8")
         }
         return try run(traps, byteCount: json.utf8.count, isApplied: false) {
-            try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key)
+            try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key, caller)
         }
     }
 
@@ -89,7 +89,7 @@ final class HTTPCall: Sendable {
         answers.post(.result(Array((json + "\n").utf8), isQuery: request.call.isQuery))
     }
 
-    /// Waits until the socket has taken the event, so that a slow client gets only the newest answer.
+    /// Waits until the socket has taken the event, so that answers do not pile up in this process.
     func send(event: String) async {
         if event.utf8.count > MemoryShare.smallBytes, let status = connection.memory.answers.overrun {
             fail(HTTPFailure(.overloaded, status.message))

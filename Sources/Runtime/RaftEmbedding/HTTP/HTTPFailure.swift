@@ -39,6 +39,8 @@ struct HTTPFailure: Error {
         }
     }
 
+    static let stopping = HTTPFailure(.unavailable, "this host is stopping; call another one")
+
     let reason: Reason
     let message: String
     var mayHaveApplied: Bool

@@ -16,6 +16,11 @@ struct RequestTarget {
         }
     }
 
+    /// Most libraries cannot write a parameter without an equals sign.
+    static func isFlag(_ parameter: String, named name: String) -> Bool {
+        parameter == name || parameter == name + "=" || parameter == name + "=true"
+    }
+
     private static var malformed: HTTPFailure { HTTPFailure(.malformed, "the path must be percent-encoded UTF-8") }
 
     private static func decode(_ encoded: ArraySlice<UInt8>) throws(HTTPFailure) -> String {

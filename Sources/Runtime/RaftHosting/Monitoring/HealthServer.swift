@@ -12,13 +12,11 @@ internal import RaftTransport
 final class HealthServer: Sendable {
     typealias Check = @Sendable (_ done: @escaping @Sendable (Readiness) -> Void) -> Void
 
-    fileprivate typealias CurrentCheck = LockedFunction<@Sendable (Readiness) -> Void>
-
     private let path: String
     private let channel: any Channel
-    private let check: CurrentCheck
+    private let check: HealthCheck
 
-    private init(_ path: String, _ channel: any Channel, _ check: CurrentCheck) {
+    private init(_ path: String, _ channel: any Channel, _ check: HealthCheck) {
         self.path = WorkingDirectory().resolve(path)
         self.channel = channel
         self.check = check
@@ -27,7 +25,7 @@ final class HealthServer: Sendable {
     /// Listens at `path`, and answers that the node is starting until ``open(_:)`` is called. A socket that an earlier
     /// process has left is replaced.
     static func start(at path: String, on eventLoop: any EventLoop) async throws(RaftError) -> HealthServer {
-        let check = CurrentCheck()
+        let check = HealthCheck()
         let bootstrap = ServerBootstrap(group: eventLoop).serverChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture { channel.closeOnExec() }
         }.childChannelInitializer { channel in
@@ -61,8 +59,8 @@ final class HealthServer: Sendable {
 private final class HealthHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    private let check: HealthServer.CurrentCheck
-    init(_ check: HealthServer.CurrentCheck) { self.check = check }
+    private let check: HealthCheck
+    init(_ check: HealthCheck) { self.check = check }
 
     func channelActive(context: ChannelHandlerContext) {
         let channel = context.channel
@@ -73,6 +71,6 @@ private final class HealthHandler: ChannelInboundHandler {
             }.joined()
             channel.writeAndFlush(ByteBuffer(string: line)).whenComplete { _ in channel.close(promise: nil) }
         }
-        if !check(answer) { answer(Readiness(unavailable: "the node is starting")) }
+        check.ask(answer)
     }
 }

@@ -13,7 +13,7 @@ package enum HealthObservation: Sendable {
 /// The answers to the two questions about a process. Each is the reason for a no, and nil for a yes.
 package struct Readiness: Equatable, Sendable {
     /// Can it serve clients? For load balancers.
-    var serving: String?
+    package var serving: String?
     /// Does it also hold all its data, and vote? For whoever stops the next member.
     package var ready: String?
 }

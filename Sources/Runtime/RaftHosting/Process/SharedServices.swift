@@ -33,6 +33,7 @@ package final class SharedServices: Sendable {
     /// Reads and verifies certificates, so that neither a slow disk nor the check of a thousand connections delays
     /// anything else.
     package let worker: ThreadLoop
+    package let health = HealthCheck()
     let resources: ProcessResources
     package let routes: PeerRoutes
     let listeners: Listeners
@@ -157,10 +158,11 @@ package final class SharedServices: Sendable {
         scrub(scrubber, disk: disk)
         listeners.metrics?.open { [self] in page(of: $0, store) }
         let readiness = Locked(ReadinessRules())
-        listeners.health?.open { [tls = routes.main] answer in
+        health.set { [tls = routes.main] answer in
             if let fence = tls.fence { return answer(Readiness(unavailable: fence)) }
             store.observeHealth { observation in answer(readiness.withLock { $0.judge(observation) }) }
         }
+        listeners.health?.open { [health] in health.ask($0) }
     }
 
     private func startBackups(_ settings: BackupSettings, from origin: any BackupOrigin) {
@@ -253,6 +255,7 @@ package final class SharedServices: Sendable {
         stopTasks()
         certificates.stop()
         await listeners.stop()
+        health.set(nil)
         revocations.stop()
         await resources.close(last)
     }

@@ -55,13 +55,15 @@ enum ActorHTTPTargets {
         }
     }
 
-    private static let table = JSONCallTable(Shop.self, groups: [])
+    private static let table = JSONCallTable(
+        Shop.self, groups: [], logger: Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() })
 
     private static func seeds() -> [[UInt8]] {
         let rest = "HTTP/1.1\r\nContent-Type: application/json\r\n"
         let body = #"{"counts":{"a":[1]},"price":1.5,"date":"2020-01-02T03:04:05Z","time":"1s"}"#
         let requests = [
             "GET /actors HTTP/1.1\r\n\r\n",
+            "GET /readyz?replicas HTTP/1.1\r\n\r\n",
             "POST /actors/shelf/a%2F%C3%A9/put \(rest)Idempotency-Key: 1\r\nContent-Length: \(body.count)\r\n\r\n\(body)",
             "POST /actors/shelf/a/look?query&timeout=5 \(rest)Accept: text/event-stream\r\n\r\n",
             "POST /actors/shelf/a/put \(rest)Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n",
