@@ -16,4 +16,15 @@ struct StandardErrorLogTests {
         #expect(line == front + #""message":"a\n\"b\"\u001b","metadata":{"level":"7"}}"#)
         #expect(Console.printable(line, color: false) == Array(line.utf8))
     }
+
+    @Test("A line keeps its error, as text and as JSON")
+    func error() {
+        enum Payment: Error { case declined }
+        let event = LogEvent(
+            level: .error, message: "no charge", error: Payment.declined, metadata: nil, source: "", file: "",
+            function: "", line: 1)
+        let log = StandardErrorLog(label: "shop")
+        #expect(log.line(of: event, at: .now, as: .text).contains("no charge error.message=declined error.type="))
+        #expect(log.line(of: event, at: .now, as: .json).contains(#""error.message":"declined","error.type":"#))
+    }
 }

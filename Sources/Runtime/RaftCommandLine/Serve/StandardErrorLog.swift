@@ -28,7 +28,13 @@ package struct StandardErrorLog: LogHandler {
     }
 
     func line(of event: LogEvent, at time: Date, as format: LogSettings.Format) -> String {
-        let extra = metadata.merging(event.metadata ?? [:]) { $1 }.sorted { $0.key < $1.key }
+        var all = metadata.merging(event.metadata ?? [:]) { $1 }
+        if let error = event.error {
+            // These are the keys of swift-log's own handler.
+            all["error.message"] = "\(error)"
+            all["error.type"] = .string(String(reflecting: type(of: error)))
+        }
+        let extra = all.sorted { $0.key < $1.key }
         guard format == .json else {
             return Self.line(
                 at: time, event.level, "\(event.message)" + extra.map { " \($0.key)=\($0.value)" }.joined())
