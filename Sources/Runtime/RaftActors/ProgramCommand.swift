@@ -20,6 +20,7 @@ struct ProgramCommand<Program: ActorProgram>: AsyncParsableCommand {
         // Otherwise `print` would reach a log file late, and not at all after a kill.
         raft_buffer_by_line()
         do {
+            try ByteText.checkEncoding(of: arguments)
             var command = try parseAsRoot(arguments)
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()

@@ -13,7 +13,10 @@ extension RootCommand {
         let arguments = Array(CommandLine.arguments.dropFirst())
         do {
             var command = try parseAsRoot(ByteText.arguments)
-            if ByteText.arguments != arguments, !(command is any TakesBytes) { command = try parseAsRoot(arguments) }
+            if ByteText.arguments != arguments, !(command is any TakesBytes) {
+                try ByteText.checkEncoding(of: arguments)
+                command = try parseAsRoot(arguments)
+            }
             if var asynchronous = command as? any AsyncParsableCommand {
                 try await asynchronous.run()
             } else {

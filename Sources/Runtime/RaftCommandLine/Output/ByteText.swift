@@ -78,6 +78,18 @@ package enum ByteText {
         return result
     }
 
+    /// Refuses an argument of this process that is not UTF-8. Swift has replaced its invalid bytes, so two different names
+    /// could have become the same.
+    ///
+    /// - Parameter arguments: those that the command uses, as Swift has decoded them.
+    package static func checkEncoding(of arguments: [String]) throws(Failure) {
+        for bytes in rawArguments.dropFirst() where String(validating: bytes, as: UTF8.self) == nil {
+            guard arguments.contains(String(decoding: bytes, as: UTF8.self)) else { continue }
+            let text = shown(Array(bytes.prefix(200)))
+            throw Failure(.usage, "the argument \(text) is not UTF-8; convert it, for example with iconv")
+        }
+    }
+
     private static var rawArguments: [[UInt8]] {
         (0..<Int(CommandLine.argc)).compactMap { position in
             CommandLine.unsafeArgv[position].map { argument in
