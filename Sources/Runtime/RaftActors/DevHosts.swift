@@ -66,7 +66,7 @@ struct DevHosts: SupervisedCluster {
         let isFound = file == "raft-dev/context.json" && Console.setting(Console.environment("RAFT_CONTEXT")) == nil
         return """
             \(table.text(color: Console.usesColor))
-            Ready. Run clients in another terminal, \(isFound ? "in this directory" : "with RAFT_CONTEXT=\(layout.contextFile)")
+            Ready. Run clients in another terminal, \(isFound ? "in this directory" : "with RAFT_CONTEXT=\(ShellWord.quoted(layout.contextFile))")
             This lists the calls over HTTP. To make one, append /KIND/ID/NAME --json '{}':
               \(layout.curlCommand("/actors"))
             A node that you kill \(restarts ? "comes back" : "stays down (--no-restart)").

@@ -24,6 +24,29 @@ struct ShellTests {
         #expect(ending.text == "e8 e9\n-5", "\(ending.errors)")
     }
 
+    @Test("An argument that is no key or value is refused unless it is UTF-8, because two names could become one")
+    func names() async throws {
+        let directory = try TemporaryDirectory()
+        let commands = [
+            #""$RAFT" cert issue --cluster c --role client --name "$name""#,
+            #""$ACTORS" actor send counter "$name" increment"#,
+        ]
+        for command in commands {
+            let ending = try await RaftProgram.shell(
+                #"name=$(printf 'M\374ller'); "# + command,
+                environment: ["ACTORS": RaftProgram.path(of: "CounterExample")], in: directory.path)
+            #expect(ending.code == 2 && ending.errors.contains(#"M\xfcller is not UTF-8"#), "\(ending.errors)")
+        }
+    }
+
+    @Test("The command that bundle create prints names a folder with a space as one word")
+    func printedCommand() async throws {
+        let directory = try TemporaryDirectory()
+        let ending = try await RaftProgram.shell(
+            #""$RAFT" bundle create --cluster c --folder 'my cluster' a=a.example"#, in: directory.path)
+        #expect(ending.text.contains("--context 'my cluster'"), "\(ending.errors)")
+    }
+
     @Test("A command that only reads ends when its output is closed, even if it has nothing to print")
     func readers() async throws {
         let cluster = try await DevCluster(["--nodes", "1"])

@@ -38,11 +38,7 @@ package struct DevLayout {
 
     /// A line for a shell that gets a page from the first node, as the client.
     package func curlCommand(_ path: String) -> String {
-        func word(_ file: String) -> String {
-            let text = Self.shown(file)
-            if text.allSatisfy({ $0.isLetter || $0.isNumber || "/._-".contains($0) }) { return text }
-            return "'" + text.map { $0 == "'" ? "'\\''" : String($0) }.joined() + "'"
-        }
+        func word(_ file: String) -> String { ShellWord.quoted(Self.shown(file)) }
         let files =
             "--cacert \(word(certificate("ca"))) --cert \(word(certificate("client"))) --key \(word(key("client")))"
         return "curl \(files) https://\(addresses[0])\(path)"

@@ -58,7 +58,7 @@ struct BundleCreate: ParsableCommand {
         try Console.out(
             table.text(color: Console.usesColor) + """
                 On each machine, as root: raft bundle install NAME.bundle --bootstrap
-                Then here: raft \(program == nil ? "status" : "group list") --context \(folder.path)
+                Then here: raft \(program == nil ? "status" : "group list") --context \(ShellWord.quoted(folder.path))
 
                 """, orExitWith: .unwritten)
     }
@@ -94,7 +94,7 @@ struct BundleAdd: ParsableCommand {
             """
             \(folder.file(added.name + ".bundle")) is for node \(added.id)
             On its machine, as root: raft bundle install \(added.name).bundle --join
-            Then here: raft \(next) --context \(folder.path)
+            Then here: raft \(next) --context \(ShellWord.quoted(folder.path))
 
             """, orExitWith: .unwritten)
     }
@@ -166,7 +166,7 @@ struct BundleRemove: ParsableCommand {
         try Console.out(
             """
             node \(removed.id) is removed from \(folder)
-            If it is still a member: raft \(isHost ? "group replace-host" : "member remove") \(removed.id) --context \(folder)
+            If it is still a member: raft \(isHost ? "group replace-host" : "member remove") \(removed.id) --context \(ShellWord.quoted(folder))
             Then, in \(folder): raft cert revoke --name peer/\(removed.id) --context .
 
             """, orExitWith: .unwritten)

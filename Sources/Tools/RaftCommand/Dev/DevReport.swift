@@ -22,7 +22,8 @@ struct DevReport {
             ])
         }
         let file = DevLayout.shown(layout.contextFile)
-        let context = file == "raft-dev/context.json" ? "" : " --context \(file)"
+        let context = file == "raft-dev/context.json" ? "" : " --context \(ShellWord.quoted(file))"
+        let program = ShellWord.quoted(program)
         let leader = status.leader.flatMap { processes[Int($0)] }
         let kill =
             leader.map { "  kill -9 \($0)    # the leader; \(consequence)\n" } ?? ""
