@@ -59,7 +59,7 @@ struct CertificateBuilder {
         ERR_clear_error()
         let name = X509_get_subject_name((issuer ?? certificate).pointer)
         guard X509_set_issuer_name(certificate.pointer, name) == 1,
-            X509_sign(certificate.pointer, key.pointer, EVP_sha256()) > 0
+            X509_sign(certificate.pointer, key.pointer, key.digest) > 0
         else { throw Self.failure("a signature") }
         return certificate
     }

@@ -6,6 +6,12 @@ final class PrivateKey: @unchecked Sendable {
     // @unchecked: an EVP_PKEY is never changed after its creation, and its reference count is atomic.
     let pointer: OpaquePointer
 
+    /// The digest of this key's signatures. Nil for EdDSA, which has its own (RFC 8032).
+    var digest: OpaquePointer? {
+        let isEdDSA = EVP_PKEY_is_a(pointer, "ED25519") == 1 || EVP_PKEY_is_a(pointer, "ED448") == 1
+        return isEdDSA ? nil : EVP_sha256()
+    }
+
     /// Creates a new key on the curve P-256.
     init() throws(RaftError) {
         OpenSSLLibrary.prepare()

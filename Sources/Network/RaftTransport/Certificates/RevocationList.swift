@@ -216,7 +216,7 @@ final class RevocationList: @unchecked Sendable {
         }
         defer { X509_EXTENSION_free(item) }
         guard X509_CRL_add_ext(pointer, item, -1) == 1, list.setNumber(old.map { $0.number + 1 } ?? 1),
-            X509_CRL_sort(pointer) == 1, X509_CRL_sign(pointer, key.pointer, EVP_sha256()) > 0
+            X509_CRL_sort(pointer) == 1, X509_CRL_sign(pointer, key.pointer, key.digest) > 0
         else { throw failure() }
         return list
     }

@@ -51,18 +51,30 @@ struct RevocationListTests {
         #expect(set.warnings(besides: []).isEmpty == (count == 3) && set.warnings(besides: [list]).isEmpty)
     }
 
-    @Test("A key that cannot sign lists is refused with the reason")
-    func unfitKey() throws {
-        // Ed25519, in PKCS #8 (RFC 8410, section 7): it signs without a separate digest.
-        let header: [UInt8] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20]
+    /// A key in PKCS #8 (RFC 8410, section 7). `algorithm` is the last number of its identifier.
+    private func key(algorithm: UInt8) throws -> PrivateKey {
+        let header: [UInt8] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, algorithm, 4, 0x22, 4, 0x20]
         let text = Data(header + Array(repeating: 7, count: 32)).base64EncodedString()
         let directory = try TestAuthority()
-        let path = directory.path("ed.key")
+        let path = directory.path("own.key")
         try SecureFile.create(path, "-----BEGIN PRIVATE KEY-----\n\(text)\n-----END PRIVATE KEY-----\n", mode: 0o600)
+        return try withExtendedLifetime(directory) { try PrivateKey(file: path) }
+    }
+
+    @Test("An Ed25519 key signs lists, although it takes no separate digest")
+    func edwardsKey() throws {
+        let ed25519 = try key(algorithm: 112)
+        let authority = try CertificateAuthority(name: "own")
+        let list = try RevocationList.make(by: authority.certificate, ed25519, old: nil, adding: [], validity: 86_400)
+        withExtendedLifetime((list, ed25519)) { #expect(X509_CRL_verify(list.pointer, ed25519.pointer) == 1) }
+    }
+
+    @Test("A key that cannot sign lists is refused with the reason")
+    func unfitKey() throws {
+        let x25519 = try key(algorithm: 110)
         let authority = try CertificateAuthority(name: "own")
         let error = try #require(throws: RaftError.self) {
-            _ = try RevocationList.make(
-                by: authority.certificate, PrivateKey(file: path), old: nil, adding: [], validity: 86_400)
+            _ = try RevocationList.make(by: authority.certificate, x25519, old: nil, adding: [], validity: 86_400)
         }
         #expect(error.message.hasPrefix("cannot make a revocation list: "), "\(error.message)")
     }
