@@ -474,8 +474,6 @@ public final class KeyValueMachine: StateMachine {
         // Ends the views first, because a reader may still find damage.
         environment.endViews()
         do {
-            // Earlier releases can use the state only without a journal.
-            while try environment.shortenJournal(byBytes: 1 << 20) {}
             try environment.sync()
         } catch is DamagedState {
             return abandon()

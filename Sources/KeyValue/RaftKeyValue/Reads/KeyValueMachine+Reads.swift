@@ -78,10 +78,11 @@ extension KeyValueMachine {
     /// Does a part of what must precede a read of a past revision: indexing the changes since the last such read. Each
     /// part takes some milliseconds. A read does the rest itself, so this only makes room for other work in between.
     ///
-    /// - Returns: whether everything is done.
+    /// - Returns: whether the read may begin. On a full disk it begins without the rest of the index, and is slower.
     package func prepare(_ revision: UInt64) throws -> Bool {
         guard !isRecent(revision), unindexedCount >= indexRunCount else { return true }
-        let count = try opened().write { [indexRunCount] in try $0.previousRuns.add(indexRunCount) }
+        let found = try opened().writeIfThereIsRoom { [indexRunCount] in try $0.previousRuns.add(indexRunCount) }
+        guard let count = found else { return true }
         guard count >= indexRunCount else {
             unindexedCount = count
             return true

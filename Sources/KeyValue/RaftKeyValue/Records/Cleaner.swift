@@ -26,10 +26,11 @@ struct Cleaner {
     }
 
     /// - Parameters:
-    ///   - maximumBytes: how much of the old files to go through.
+    ///   - maximumBytes: how much of the old files to go through. With 0, it only deletes files that nothing needs.
     ///   - slackBytes: this much unneeded space is tolerated in any case. More of it saves work, because more records are
     ///     replaced before they would be moved.
     mutating func step(_ writer: StateWriter, maximumBytes: Int, slackBytes: Int) throws {
+        guard maximumBytes > 0 else { return try review(writer, slackBytes) }
         var leftBytes = maximumBytes
         while leftBytes > 0 {
             try review(writer, slackBytes)

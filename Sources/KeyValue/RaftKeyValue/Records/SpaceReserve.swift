@@ -4,6 +4,7 @@ internal import RaftPlatform
 /// A file that holds disk space for the commands that are already in the log when the disk becomes full, and for starts.
 ///
 /// It shrinks in small steps, so that other programs get little of it. While it is not whole, the node refuses new commands.
+/// Work that is no command gets it only within ``limiting(to:_:)``.
 final class SpaceReserve {
     static let name = "reserve"
     private static let stepBytes = 64 << 10
@@ -13,6 +14,8 @@ final class SpaceReserve {
     private let path: String
     private let files: StateFiles
     private var byteCount = 0
+    /// How much the running work may still take; nil if it may take all.
+    private var allowedBytes: Int?
     /// Why the reserve is not whole; nil if it is.
     private(set) var shortage: RaftError? {
         didSet { if (shortage == nil) != (oldValue == nil) { onChange?(shortage) } }
@@ -24,7 +27,7 @@ final class SpaceReserve {
         files = StateFiles(directory: directory)
     }
 
-    private var heldBytes: Int {
+    var heldBytes: Int {
         var status = stat()
         return stat(path, &status) == 0 ? Int(status.st_size) : 0
     }
@@ -79,8 +82,27 @@ final class SpaceReserve {
         if held > Self.startBytes { _ = truncate(path, off_t(max(held - count - Self.stepBytes, Self.startBytes))) }
     }
 
+    /// Runs work that may take about `byteCount` of the reserve, and subtracts what it has taken.
+    func limiting<Result>(to byteCount: inout Int, _ work: () throws -> Result) rethrows -> Result {
+        let outer = exchange(&allowedBytes, with: byteCount)
+        defer { byteCount = exchange(&allowedBytes, with: outer) ?? 0 }
+        return try work()
+    }
+
+    /// Runs work that gets nothing of the reserve.
+    func withholding<Result>(_ work: () throws -> Result) rethrows -> Result {
+        var byteCount = 0
+        return try limiting(to: &byteCount, work)
+    }
+
     /// - Returns: whether there was space to give up.
-    func release() -> Bool { release(downTo: Self.startBytes) }
+    func release() -> Bool {
+        if let allowed = allowedBytes {
+            guard allowed > 0 else { return false }
+            allowedBytes = allowed - Self.stepBytes
+        }
+        return release(downTo: Self.startBytes)
+    }
 
     private func release(downTo least: Int) -> Bool {
         // The state of an older version is a cache, too, of the verified snapshot and log that are being applied.

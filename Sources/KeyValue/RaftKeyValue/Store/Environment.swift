@@ -3,6 +3,8 @@ internal import Raft
 /// The open files of a key-value state: the ``RecordFiles`` with values and history, and their index in LMDB.
 ///
 /// Commits do not sync (see ``CleanShutdownMarker``). Used by one thread at a time.
+///
+/// On a full disk, commands may use the whole ``SpaceReserve``, ``clean(isIdle:)`` half of it, and other work nothing.
 final class Environment {
     struct Sizes {
         /// See ``KeyValueMachine/init(directory:initialMapBytes:maximumMapBytes:background:)``.
@@ -21,6 +23,16 @@ final class Environment {
         var journalBytes: Int { min(initialMapBytes, maximumMapBytes / 16, LocationJournal.usualBytes) }
     }
 
+    /// What ``clean(isIdle:)`` may take of the reserve, until the next compaction or the end of the shortage.
+    private struct CleaningShare {
+        let compacted: UInt64
+        var byteCount: Int
+        var backoff = WorkBackoff()
+    }
+
+    /// Cleaning that moves no records.
+    private static let onlyDeleting = (maximumBytes: 0, slackBytes: Int.max)
+
     let index: IndexFile
     let head = StateHead()
     let files: RecordFiles
@@ -31,6 +43,11 @@ final class Environment {
     /// Nil after a failed write, whose changes are still in the recent locations. Use ``loadedJournal()``.
     private var journal: LocationJournal?
     private var cleaner = Cleaner()
+    private var cleaningShare: CleaningShare?
+    /// For the cleaning that accompanies commands.
+    private var movingBackoff = WorkBackoff()
+    /// For ``writeIfThereIsRoom(_:)``.
+    private var optionalBackoff = WorkBackoff()
     /// Whether the last write has taken effect, even if it has thrown an error.
     private(set) var hasCommitted = false
     /// The view from which a snapshot is being written.
@@ -97,7 +114,22 @@ final class Environment {
     /// If the map is full, the transaction is aborted and `body` runs again. So it must not depend on state from an
     /// earlier run.
     func write<Result>(_ body: (StateWriter) throws -> Result) throws -> Result {
-        try write(cleaning: nil, body)
+        try write(cleaning: movingBackoff.allowsAttempt() ? nil : Self.onlyDeleting, body)
+    }
+
+    /// Like ``write(_:)``, for a change that only makes the state faster. It leaves a full disk to the commands.
+    ///
+    /// - Returns: nil if nothing was written.
+    func writeIfThereIsRoom<Result>(_ body: (StateWriter) throws -> Result) throws -> Result? {
+        reserve.refill()
+        guard reserve.shortage == nil, optionalBackoff.allowsAttempt() else { return nil }
+        do {
+            return try reserve.withholding { try write(cleaning: Self.onlyDeleting, body) }
+        } catch is RaftError where !hasCommitted {
+            // The state is as valid as before.
+            optionalBackoff.noteFailure()
+            return nil
+        }
     }
 
     /// - Parameter cleaning: how much to clean; nil for a multiple of what the transaction adds.
@@ -119,7 +151,8 @@ final class Environment {
                     try makeRoomInIndex()
                 } else if (error as? RaftError)?.code == .outOfSpace, cleaning == nil, !hasCommitted {
                     // Moving records takes space before it frees any, and the commands may free more.
-                    cleaning = (1, .max)
+                    cleaning = Self.onlyDeleting
+                    movingBackoff.noteFailure()
                 } else {
                     throw error
                 }
@@ -156,11 +189,11 @@ final class Environment {
             try writer.appendRows(.changes)
             try writer.appendRows(.previous)
             if head.compacted > compacted { try writer.removeCompactedRows() }
-            // At least a third of the chosen file is not needed, so this frees more than the transaction has added.
-            let addedBytes = changes.hasSpilledChanges ? ChangeBuffer.maximumChangeBytes : changes.changes.bytes.count
-            let (maximumBytes, slackBytes) = cleaning ?? (4 * addedBytes + 1, sizes.slackBytes)
-            try cleaner.step(writer, maximumBytes: maximumBytes, slackBytes: slackBytes)
-            try writer.appendMoved()
+            if let cleaning {
+                try clean(writer, maximumBytes: cleaning.maximumBytes, slackBytes: cleaning.slackBytes)
+            } else {
+                try cleanBesideCommands(writer)
+            }
             try writer.finishJournal()
             try files.store(writer.transaction)
             try head.store(writer.transaction)
@@ -172,6 +205,20 @@ final class Environment {
         return result
     }
 
+    private func clean(_ writer: StateWriter, maximumBytes: Int, slackBytes: Int) throws {
+        try cleaner.step(writer, maximumBytes: maximumBytes, slackBytes: slackBytes)
+        try writer.appendMoved()
+    }
+
+    private func cleanBesideCommands(_ writer: StateWriter) throws {
+        let addedBytes = changes.hasSpilledChanges ? ChangeBuffer.maximumChangeBytes : changes.changes.bytes.count
+        // A leader that admits a delete on a full disk counts only what the delete itself writes.
+        try reserve.withholding {
+            // At least a third of the chosen file is not needed, so this frees more than the transaction has added.
+            try clean(writer, maximumBytes: 4 * addedBytes + 1, slackBytes: sizes.slackBytes)
+        }
+    }
+
     private func tooLarge(_ byteCount: Int) -> RaftError {
         RaftError(
             .storage,
@@ -181,14 +228,26 @@ final class Environment {
 
     /// Gives back some space, in a few milliseconds.
     ///
+    /// It must move records before it can delete their file, so a full disk would stay full without the reserve. But
+    /// another program may take all that it frees, so it leaves half of the reserve to the commands.
+    ///
     /// - Parameter isIdle: whether few commands are applied at the moment. Less unneeded space is tolerated then.
     /// - Returns: whether there is more to do.
     func clean(isIdle: Bool) throws -> Bool {
         reserve.refill()
+        if reserve.shortage == nil || cleaningShare?.compacted != head.compacted { cleaningShare = nil }
         let slackBytes = isIdle ? sizes.idleSlackBytes : sizes.slackBytes
         guard cleaner.isDue(files, compacted: head.compacted, slackBytes: slackBytes) else { return false }
+        var share = cleaningShare ?? CleaningShare(compacted: head.compacted, byteCount: reserve.heldBytes / 2)
+        defer { cleaningShare = share }
+        guard share.backoff.allowsAttempt() else { return false }
         cleaner.reset(keepingFile: true)
-        try write(cleaning: (1 << 20, slackBytes)) { _ in }
+        do {
+            try reserve.limiting(to: &share.byteCount) { try write(cleaning: (1 << 20, slackBytes)) { _ in } }
+        } catch let error as RaftError where error.code == .outOfSpace {
+            share.backoff.noteFailure()
+            throw error
+        }
         return true
     }
 
@@ -208,18 +267,9 @@ final class Environment {
     }
 
     /// Lets a part of the journal expire early.
-    ///
-    /// - Returns: false if it is empty, or if there is no room for the change.
-    @discardableResult
-    func shortenJournal(byBytes byteCount: Int) throws -> Bool {
-        guard hasJournal else { return false }
-        do {
-            try write(cleaning: (0, .max)) { try $0.expireJournal(bytes: byteCount) }
-            return true
-        } catch is RaftError where !hasCommitted {
-            // The state is as valid as before.
-            return false
-        }
+    func shortenJournal(byBytes byteCount: Int) throws {
+        guard hasJournal else { return }
+        _ = try writeIfThereIsRoom { try $0.expireJournal(bytes: byteCount) }
     }
 
     // MARK: Reading

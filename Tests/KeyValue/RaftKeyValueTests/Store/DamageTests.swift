@@ -39,7 +39,7 @@ struct DamageTests {
 
     /// Changes one byte in a copy of the state. No read may be wrong.
     ///
-    /// - Returns: whether the damage is found, by a read or by the check of the whole state.
+    /// - Returns: whether the damage is found: by the start, which reads the journal, by a read, or by the check of the whole state.
     private func isFound(_ file: String, at offset: Int, _ expected: [String?]) throws -> Bool {
         try? FileManager.default.removeItem(atPath: directory.file("copy"))
         try FileManager.default.copyItem(atPath: directory.file("state"), toPath: directory.file("copy"))
@@ -48,6 +48,7 @@ struct DamageTests {
         bytes[offset] ^= 0x11
         try bytes.write(to: url)
         let machine = try KeyValueMachine(in: directory, "copy", mapBytes: 1 << 16)
+        if machine.wasDamaged { return true }
         let found = try answers(machine)
         #expect(zip(found, expected).allSatisfy { $0 == nil || $0 == $1 }, "offset \(offset) of \(file)")
         do { try machine.verify() } catch is DamagedState { return true }

@@ -96,7 +96,7 @@ struct LocationJournalTests {
         #expect(try again.value("a") == nil && again.value("b") == "1")
     }
 
-    @Test("Earlier releases accept the marker only after a stop has emptied the journal")
+    @Test("Earlier releases accept the marker only if the journal was empty at the stop")
     func marker() throws {
         let machine = try KeyValueMachine(in: directory)
         try machine.run(from: 1, [.put("a", "1")])
@@ -107,6 +107,11 @@ struct LocationJournalTests {
         let again = try crash(machine)
         #expect(try recentCount(again) == 1)
         try again.close()
+        #expect(try markerWords() == ["raft-key-value", "6", "clean", KeyValueMachine.boot[...], "journal"])
+        let stopped = try KeyValueMachine(in: directory)
+        #expect(try stopped.discardReason == nil && recentCount(stopped) == 1 && stopped.value("a") == "2")
+        for _ in 0..<2 { try stopped.maintain() }
+        try stopped.close()
         #expect(try markerWords() == ["raft-key-value", "6", "clean", KeyValueMachine.boot[...]])
         let clean = try KeyValueMachine(in: directory)
         #expect(try recentCount(clean) == 0 && clean.value("a") == "2")
