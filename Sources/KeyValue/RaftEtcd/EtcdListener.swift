@@ -36,14 +36,16 @@ extension RPCServer {
 
 enum HTTP2Pipeline {
     static func add(to channel: any Channel, _ connection: AcceptedConnection, _ services: EtcdServices) throws {
-        if services.backend.sendsAway(connection.principal) { throw EtcdError.stopped }
+        // This happens at every restart, and an error would be logged for each connection.
+        if services.backend.sendsAway(connection.principal) { return channel.close(promise: nil) }
         try channel.pipeline.syncOperations.addHandler(HTTP2Connection(connection, services, on: channel.eventLoop))
     }
 }
 
 enum HTTP1Pipeline {
     static func add(to channel: any Channel, _ connection: AcceptedConnection, _ services: EtcdServices) throws {
-        try services.refuseIfRemoved()
+        // Errors in the answers would not be enough: clients distribute their calls over all nodes that they reach.
+        if services.backend.isRemoved { return channel.close(promise: nil) }
         let gateway = Gateway(services: services, eventLoop: channel.eventLoop)
         try connection.serve(HTTP1Gateway(gateway: gateway, connection: connection), on: channel)
     }

@@ -166,8 +166,12 @@ struct HTTP2ConnectionTests {
         #expect(!lab.server.isActive)
         let connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"))
         let services = EtcdServices(lab.backend, maximumTransactionCount: 128)
-        #expect(throws: EtcdError.stopped) { try HTTP2Pipeline.add(to: EmbeddedChannel(), connection, services) }
-        #expect(throws: EtcdError.stopped) { try HTTP1Pipeline.add(to: EmbeddedChannel(), connection, services) }
+        // The listener would log an error that is thrown.
+        for add in [HTTP2Pipeline.add, HTTP1Pipeline.add] {
+            let channel = EmbeddedChannel()
+            try add(channel, connection, services)
+            #expect(throws: ChannelError.alreadyClosed) { try channel.finish() }
+        }
     }
 
     @Test("Pages are served over HTTP/2 too")

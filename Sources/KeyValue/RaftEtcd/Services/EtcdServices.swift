@@ -31,14 +31,6 @@ struct EtcdServices: Sendable {
 
     /// The message for a client that calls a method which does not exist here.
     static func missing(_ path: String) -> String { "this server has no method \(path)" }
-
-    /// Throws if this node was removed from the cluster, so that a new connection is closed.
-    ///
-    /// Clients then use the other members, as when a removed member of etcd has stopped. Errors in the answers would not
-    /// be enough: clients distribute their calls over all nodes that they reach.
-    func refuseIfRemoved() throws(RPCStatus) {
-        if backend.isRemoved { throw EtcdError.stopped }
-    }
 }
 
 /// The roles that may call a method.
