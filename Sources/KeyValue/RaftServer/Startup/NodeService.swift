@@ -161,7 +161,6 @@ public final class NodeService: Sendable {
         let reserve = ReserveWatch()
         if !isWitness {
             try machine.limitWork(toBytes: budget.workBytes)
-            settings.environment.knowsAllWaiters = true
             settings.environment.freesSpace = { reserve.admits($0) }
             settings.environment.mayFreeSpace = { ReserveWatch.mayAdmit($0) }
             settings.environment.stateBudget = StateBudget(
