@@ -83,6 +83,17 @@ struct RevocationTests {
         #expect(alone.code == 4 && alone.text.contains("2 revoked"), "\(alone.errors)")
     }
 
+    @Test("Revoking a client says which member an earlier revocation in the list shuts out")
+    func leftOver() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("cert", "revoke", "peer-1.pem")
+        let sent = try await cluster.run(
+            "cert", "revoke", "client-app.pem", "--context", ".", "--timeout", "60s", "--force")
+        #expect(sent.errors.contains("an earlier revocation that also shuts out node 1"), "\(sent.errors)")
+    }
+
     @Test(
         "Revoked members that are a majority stop serving until they are renewed",
         arguments: ["raft", "CounterExample"])

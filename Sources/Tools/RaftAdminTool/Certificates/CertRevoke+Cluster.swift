@@ -19,7 +19,8 @@ extension CertRevoke {
                 "the context's own certificate would be revoked, and nothing was changed; run `raft cert rotate` on it, and then revoke with --earlier"
             )
         }
-        var revoked = try folder.revocations(in: crl, alsoTrusting: context.ca).serials
+        let listed = try folder.revocations(in: crl, alsoTrusting: context.ca).serials
+        var revoked = listed
         revoked.insert(added, of: authority)
 
         let survey: CertificateSurvey
@@ -46,6 +47,13 @@ extension CertRevoke {
             // A member that was revoked a moment ago still answers this client, and may look sound.
             let alreadyOut = survey.members.filter { survey.certificates[$0]?.isRevoked == true }
             try await checkStopping(shutOut.union(alreadyOut), options)
+        }
+        // An earlier revocation may have been meant for another cluster, such as a drill.
+        let besides = survey.members(shutOutBy: listed, expiries: [:]).subtracting(chosen.compactMap(\.node))
+        if !added.isEmpty, !besides.isEmpty {
+            Console.error(
+                "\(crl) has an earlier revocation that also shuts out \(besides.sorted().named); if that was not meant, install new certificates there"
+            )
         }
         return .success(survey.endpoints)
     }
