@@ -86,7 +86,8 @@ struct BankTests {
         for id in 1...4 { try bank.start(id) }
         try await bank.untilServing(1)
         try await bank.until("group list", prints: /groups: 64, in trouble: 0/)
-        #expect(try await bank.run("status").errors.contains("--group"))
+        try await bank.until("status", prints: /^cluster \w+\nHOST [\s\S]*groups: 64, in trouble: 0/)
+        #expect(try await bank.run("top --once").errors.contains("--group"))
         #expect(try await bank.run("status --group none").code == 3)
 
         #expect(try await bank.run("group delete none").code == 3)

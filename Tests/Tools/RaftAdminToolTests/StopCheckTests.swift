@@ -1,4 +1,5 @@
 import Raft
+import RaftCommandLine
 import RaftRouting
 import Testing
 
@@ -123,6 +124,6 @@ struct StopCheckTests {
         #expect(cluster.json.text.contains(#""brokenLinks":[{"from":2,"to":3},{"from":3,"to":2}]"#))
         let table = try hosts { $0[1].unreachableHosts = [3, 4] }
         #expect(table.text(limit: 1, color: false).contains("host 2 does not reach host 3\n"))
-        #expect(table.json(limit: 1).text.contains(#""brokenLinks":[{"from":2,"to":3}]"#))
+        #expect(JSON.object(table.fields(limit: 1)).text.contains(#""brokenLinks":[{"from":2,"to":3}]"#))
     }
 }

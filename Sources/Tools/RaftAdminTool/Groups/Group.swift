@@ -73,10 +73,10 @@ struct GroupListCommand: AsyncParsableCommand {
             client.warnOfExpiry()
             return try await GroupTable(client, context)
         }
-        let count = Int(limit ?? (options.output == .table ? 50 : 0))
+        let count = limit.map { Int($0) } ?? (options.output == .table ? GroupTable.usualLimit : 0)
         switch options.output {
         case .table: try Console.out(table.text(limit: count == 0 ? .max : count, color: Console.usesColor))
-        case .json: try Console.out(table.json(limit: count == 0 ? .max : count).text + "\n")
+        case .json: try Console.out(JSON.object(table.fields(limit: count == 0 ? .max : count)).text + "\n")
         }
     }
 }

@@ -164,23 +164,45 @@ struct GroupTable {
 
     // MARK: Printing
 
+    /// How many groups a table shows by default.
+    static let usualLimit = 50
+
+    /// What `raft group list` prints. Scripts count the columns of its tables, so the zones have lines of their own.
     func text(limit: Int, color: Bool) -> String {
-        var top = Table(["HOST", "ADDRESS", "GROUPS", "LEADS", "STATE"])
+        let zones = zoneLines.map { $0 + "\n" }.joined()
+        let top = hostTable(showsZones: false).text(color: color) + (zones.isEmpty ? "" : "\n" + zones)
+        return text(below: top, limit: limit, forAll: "--limit 0", color: color)
+    }
+
+    /// What `raft status` prints.
+    func statusText(color: Bool) -> String {
+        let top = hostTable(showsZones: lists.contains { $0.zone != nil }).text(color: color)
+        return text(below: top, limit: Self.usualLimit, forAll: "`raft group list --limit 0`", color: color)
+    }
+
+    private func hostTable(showsZones: Bool) -> Table {
+        var table = Table(["HOST", "ADDRESS"] + (showsZones ? ["ZONE"] : []) + ["GROUPS", "LEADS", "STATE"])
         for (endpoint, result) in hosts {
             switch result {
             case .failure(let error):
-                top.add([.init("?"), .init(endpoint), .init("?"), .init("?"), .init(error.message, .red)])
+                let cells = ["?", endpoint] + (showsZones ? ["?"] : []) + ["?", "?"]
+                table.add(cells.map { .init($0) } + [.init(error.message, .red)])
             case .success(let list):
-                let cells = [
-                    "\(list.host)", endpoint, "\(list.replicas.count)", "\(list.leaderCount)",
-                ]
-                top.add(
+                var cells = ["\(list.host)", endpoint]
+                if showsZones { cells.append(list.zone ?? "-") }
+                cells += ["\(list.replicas.count)", "\(list.leaderCount)"]
+                table.add(
                     cells.map { .init($0) } + [
                         list.problem.map { .init($0, .red) }
                             ?? .init(list.isRetired ? "retired" : list.isDraining ? "drained" : "ok")
                     ])
             }
         }
+        return table
+    }
+
+    /// - Parameter forAll: what prints the groups beyond the limit.
+    private func text(below top: String, limit: Int, forAll: String, color: Bool) -> String {
         var table = Table(["GROUP", "LEADER", "VOTERS", "TERM", "APPLIED", "STATE"])
         for row in rows.prefix(limit) {
             let replica = row.replica
@@ -194,12 +216,13 @@ struct GroupTable {
                     row.problem.map { .init($0, .red) } ?? .init(replica.isResting ? "resting" : "ok")
                 ])
         }
-        let more = rows.count > limit ? "; --limit 0 prints all" : ""
+        let more = rows.count > limit ? "; \(forAll) prints all" : ""
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
         let links = BrokenLink.sentences(brokenLinks, noun: "host").map { $0 + "\n" }.joined()
+        let risks = zoneRisks.map { $0 + "\n" }.joined()
         let parts = [
-            top.text(color: color), links, backupNotes + trustNotes, aside.prefix(limit).joined(),
+            top, links, risks, backupNotes + trustNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
         ]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
@@ -228,7 +251,7 @@ struct GroupTable {
         return (newest ?? "there is no regular backup yet\n") + problems.joined()
     }
 
-    func json(limit: Int) -> JSON {
+    func fields(limit: Int) -> [JSON.Field] {
         let hosts = hosts.map { endpoint, result in
             let list = try? result.get()
             return JSON.object([
@@ -245,6 +268,7 @@ struct GroupTable {
                 .init("setAside", .array((list?.setAside ?? []).map { .string($0) })),
                 .init("generation", SafeguardView.json(ofGeneration: list?.safeguards?.generation)),
                 .init("certificateProblem", .string(list?.certificates?.problem)),
+                .init("zone", .string(list?.zone)),
             ])
         }
         let groups = rows.prefix(limit).map { row in
@@ -257,10 +281,11 @@ struct GroupTable {
             ])
         }
         let differences = JSON.array(safeguards.notes.map { .string($0) })
-        return .object([
+        return [
             .init("hosts", .array(hosts)), .init("groups", .array(groups)), .init("differences", differences),
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
-        ])
+            .init("zoneRisks", .array(zoneRisks.map { .string($0) })),
+        ]
     }
 }
 

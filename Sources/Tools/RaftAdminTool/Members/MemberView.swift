@@ -178,15 +178,9 @@ struct MemberView: Hashable {
 
     /// Names each zone without which the other voters are no majority.
     var zoneRisks: [String] {
-        let voters = rows.filter(\.isVoter)
         // During a change, the rows mix two sets of voters.
-        guard voters.count > 1, !isJoint else { return [] }
-        return Set(voters.compactMap(\.zone)).sorted().compactMap { zone in
-            let count = voters.count { $0.zone == zone }
-            guard count * 2 >= voters.count else { return nil }
-            return
-                "zone \(zone) has \(count) of the \(voters.count) voters, so there is no majority without it; spread the voters over three zones, of which one may have only a witness"
-        }
+        guard !isJoint else { return [] }
+        return ZoneRisk.among(rows.filter(\.isVoter).map(\.zone)).map(\.warningForNodes)
     }
 
     /// Zones that are probably not what the operator meant.

@@ -148,6 +148,7 @@ package struct ClusterStatus: Hashable {
             .init("permissions", permissions?.json ?? .null),
             .init("copies", leading?.copies?.json ?? .null),
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
+            .init("zoneRisks", .array(MemberView(self).zoneRisks.map { .string($0) })),
         ]
         return .object(fields + (leading?.application?.fields ?? []))
     }
@@ -178,6 +179,7 @@ package struct ClusterStatus: Hashable {
             .init("unavailableReason", .string(node.status?.unavailableReason)),
             .init("release", .string(node.status?.release)),
             .init("generation", SafeguardView.json(ofGeneration: node.status?.safeguards?.generation)),
+            .init("zone", .string(node.zone)),
         ])
     }
 

@@ -1,29 +1,66 @@
 package struct Status: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        abstract: "Show the status of every node; works without a leader.",
+        abstract: "Show the status of every node or host; works without a leader.",
         discussion: """
-            The exit code is 0 if at least one node answered.
+            For hosts of many groups, it shows the hosts with their zones, and the groups as `raft group list` does. The exit \
+            code is 0 if at least one node or host answered.
 
             \(Failure.exitCodeHelp)
             """)
 
     private typealias Answer = (endpoint: String, result: Result<MemberStatus, RaftClientError>)
 
+    private enum Report {
+        case nodes(ClusterStatus, warnings: [String])
+        case hosts(GroupTable, cluster: String)
+    }
+
     @OptionGroup var options: AdminOptions
 
     package init() {}
 
     package func run() async throws {
-        let (status, warnings) = try await options.withAdmin { client, context in
+        let report = try await options.withAdmin { client, context in
             client.warnOfExpiry()
-            var status = try await Self.gather(client, context)
-            if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
-                // A leader that has just been elected has not heard from its followers yet: look again.
-                try await Task.sleep(for: .milliseconds(500))
-                status = try await Self.gather(client, context)
-            }
-            return (status, await AddressCheck.warnings(status, client))
+            return try await Self.report(client, context, mayBeHosts: options.group == nil)
         }
+        switch report {
+        case .nodes(let status, let warnings): try show(status, warnings: warnings)
+        case .hosts(let table, let cluster): try show(table, of: cluster)
+        }
+    }
+
+    private static func report(_ client: AdminClient, _ context: ClusterContext, mayBeHosts: Bool) async throws
+        -> Report
+    {
+        var status: ClusterStatus
+        do {
+            // Hosts refuse this question. A silent one must not use up the time for asking the others theirs.
+            status = try await client.retrying { try await gatherOnce(client, context, endsAtRefusal: mayBeHosts) }
+        } catch let error as RaftClientError where error.code == .refused && mayBeHosts {
+            if let table = try await StopCheck.groups(client, context) {
+                return .hosts(table, cluster: context.cluster)
+            }
+            status = try await gather(client, context)
+        }
+        if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
+            // A leader that has just been elected has not heard from its followers yet: look again.
+            try await Task.sleep(for: .milliseconds(500))
+            status = try await gather(client, context)
+        }
+        return .nodes(status, warnings: await AddressCheck.warnings(status, client))
+    }
+
+    private func show(_ table: GroupTable, of cluster: String) throws {
+        switch options.output {
+        case .table: try Console.out("cluster \(cluster)\n" + table.statusText(color: Console.usesColor))
+        case .json:
+            let fields = [JSON.Field("cluster", .string(cluster))] + table.fields(limit: .max)
+            try Console.out(JSON.object(fields).text + "\n")
+        }
+    }
+
+    private func show(_ status: ClusterStatus, warnings: [String]) throws {
         switch options.output {
         case .table:
             try Console.out(
@@ -47,10 +84,14 @@ package struct Status: AsyncParsableCommand {
         try await client.retrying { try await gatherOnce(client, context, timeout: timeout) }
     }
 
+    /// - Parameter endsAtRefusal: whether to throw the first refusal of an endpoint, without waiting for the others.
     package static func gatherOnce(
-        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil
+        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil,
+        endsAtRefusal: Bool = false
     ) async throws -> ClusterStatus {
-        var answers = await ask(client, context.endpoints, timeout: timeout)
+        var answers = await ask(client, context.endpoints, timeout: timeout, endsAtRefusal: endsAtRefusal)
+        let refusal = answers.compactMap(\.result.failure).first { $0.code == .refused }
+        if endsAtRefusal, let refusal { throw refusal }
         answers += await ask(client, ClusterStatus.missing(answers), timeout: timeout)
         if !answers.contains(where: { (try? $0.result.get()) != nil }) {
             let errors = answers.compactMap(\.result.failure)
@@ -92,7 +133,8 @@ package struct Status: AsyncParsableCommand {
 
     /// Asks the endpoints concurrently. The answers are in their order.
     static func ask(
-        _ client: some ClusterAdministration, _ endpoints: [String], timeout: Duration? = nil
+        _ client: some ClusterAdministration, _ endpoints: [String], timeout: Duration? = nil,
+        endsAtRefusal: Bool = false
     ) async -> [(endpoint: String, result: Result<MemberStatus, RaftClientError>)] {
         let timeout = timeout ?? client.roundTimeout
         return await withTaskGroup { group in
@@ -108,7 +150,10 @@ package struct Status: AsyncParsableCommand {
                 }
             }
             var results: [(position: Int, result: Result<MemberStatus, RaftClientError>)] = []
-            for await (position, result) in group { results.append((position, result)) }
+            for await (position, result) in group {
+                results.append((position, result))
+                if endsAtRefusal, result.failure?.code == .refused { group.cancelAll() }
+            }
             return results.sorted { $0.position < $1.position }.map { (endpoints[$0.position], $0.result) }
         }
     }
