@@ -18,6 +18,8 @@ struct BankLedger {
     private(set) var transfers: [Transfer] = []
     private(set) var hasRecovered = false
     private var hasRestored = false
+    /// The first transfer that was ordered after the last restore.
+    private var firstAfterRestore = 0
 
     mutating func order(_ kind: BankAccount.Order.Kind, from sender: String, to receiver: String, amount: Int)
         -> BankAccount.Order
@@ -27,7 +29,10 @@ struct BankLedger {
         return order
     }
 
-    mutating func acknowledge(_ number: Int) { transfers[number].isAcknowledged = true }
+    /// A partition can hold an answer of the old service back until after a restore. It is as late as those before it.
+    mutating func acknowledge(_ number: Int) {
+        if number >= firstAfterRestore { transfers[number].isAcknowledged = true }
+    }
 
     /// Notes an attempt of an effect. Returns false if an earlier one had another key, so that it would count twice.
     mutating func announce(_ number: Int, as key: String) -> Bool {
@@ -39,6 +44,7 @@ struct BankLedger {
     /// - Parameter earlier: the ledger when the backup began. What was acknowledged later may be missing.
     mutating func restore(_ earlier: BankLedger) {
         hasRestored = true
+        firstAfterRestore = transfers.count
         for at in transfers.indices {
             transfers[at].effect = nil
             transfers[at].isAcknowledged = at < earlier.transfers.count && earlier.transfers[at].isAcknowledged

@@ -9,6 +9,8 @@ final class PlacementChecker {
     private unowned let world: ServiceWorld
     /// The newest voters of each group.
     private var voters: [Int: Voters] = [:]
+    /// When each group last had a leader. A change that shows only after an election may be from before the fault.
+    private var ledAt: [Int: Instant] = [:]
 
     init(_ world: ServiceWorld) { self.world = world }
 
@@ -64,12 +66,14 @@ final class PlacementChecker {
     func watchVoters() {
         for group in world.groups {
             let earlier = voters[group]
-            guard let leader = world.leader(of: group),
+            guard let leader = world.leader(of: group) else { continue }
+            let lastLook = ledAt.updateValue(world.scheduler.now, forKey: group) ?? .zero
+            guard
                 leader.raft.withStatus({ $0.configurationID.index > earlier?.entry ?? 0 }),
                 let members = leader.status.configuration, let new = members.voterSets.last
             else { continue }
             voters[group] = Voters(entry: leader.status.configurationID.index, ids: new, members: members)
-            guard let old = earlier?.ids, old != new, world.scheduler.now >= world.calmFrom, world.wires.cuts.isEmpty,
+            guard let old = earlier?.ids, old != new, lastLook >= world.calmFrom, world.wires.cuts.isEmpty,
                 world.wires.blocked.isEmpty,
                 !(old + new).contains(where: { world.host($0).defect == .smallDisk })
             else { continue }
