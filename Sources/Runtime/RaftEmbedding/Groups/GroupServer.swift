@@ -207,6 +207,7 @@ package final class GroupServer<Node: ServingNode>: Sendable {
             thread.post(Block { replays.flush(for: log) })
         }
         if let shared { shared.serve(admin: GroupService(host, replicas, clients, shared).table) }
+        let reportHolds = services.learnHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
         await resources.wait { started in
             host.start(hooks) { started(()) }
             // By then it has recalled the other hosts.
@@ -217,7 +218,7 @@ package final class GroupServer<Node: ServingNode>: Sendable {
         } else {
             shared?.repeatForMetrics { [replicas] in replicas.measureStates() }
         }
-        services.exchangeHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
+        reportHolds()
         shared?.maintain(
             HostStore(host: host, replicas: replicas, memory: memory, disk: resources.loops.disk, backups: backups))
     }

@@ -1,5 +1,5 @@
 extension HoldExchange.Cluster {
-    /// Call it on the host's loop, once its replicas have started.
+    /// Call it on the host's loop. The version means nothing before the replicas have started.
     package init(of host: GroupHost<some StateMachine>) {
         let version = host.template.applicationVersion
         // Only the end of a hold depends on the version, and a host may have thousands of groups.

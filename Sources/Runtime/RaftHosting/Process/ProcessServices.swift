@@ -84,14 +84,24 @@ extension ProcessServices {
         }
     }
 
-    /// Begins to swap holds with the other members.
+    /// Begins to learn the holds of the other members. Call it before the first connection, whose first call brings them.
     ///
     /// - Parameter cluster: called on the nodes' loop; returns nil while the members are not known.
-    package func exchangeHolds(in cluster: @escaping @Sendable () -> HoldExchange.Cluster?) {
-        guard let holds = traps.withLock({ $0 }).map(HoldExchange.init) else { return }
+    /// - Returns: what begins this process's own reports. Call it once the replicas have started.
+    package func learnHolds(in cluster: @escaping @Sendable () -> HoldExchange.Cluster?) -> () -> Void {
+        guard let holds = traps.withLock({ $0 }).map(HoldExchange.init) else { return {} }
+        holds.onNews.set { [weak holds, nodeLoop, fileLoop] in
+            guard let holds else { return }
+            nodeLoop.post(
+                Block {
+                    if let cluster = cluster() { fileLoop.post(Block { holds.learn(in: cluster) }) }
+                })
+        }
         carry(holds)
-        every(HoldExchange.interval, atOnce: true) { [fileLoop] in
-            if let cluster = cluster() { fileLoop.post(Block { holds.update(cluster) }) }
+        return { [self] in
+            every(HoldExchange.interval, atOnce: true) { [fileLoop] in
+                if let cluster = cluster() { fileLoop.post(Block { holds.update(cluster) }) }
+            }
         }
     }
 

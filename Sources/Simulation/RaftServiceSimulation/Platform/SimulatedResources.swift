@@ -94,9 +94,11 @@ final class SimulatedResources: HostResources, ProcessServices, @unchecked Senda
         guard let host = platform.server?.host, let ledger = traps.withLock({ $0 }) else { return }
         self.holds = holds
         let calls = HostCalls(from: host, dial)
-        every(HoldExchange.interval, atOnce: false) {
+        let hasAsked = Locked(false)
+        every(HoldExchange.interval, atOnce: true) {
             // Reports between hosts that hold nothing change nothing, and would only slow the simulation.
-            for other in host.knownHosts where ledger.isHolding {
+            let isFirst = !hasAsked.withLock { exchange(&$0, with: true) }
+            for other in host.knownHosts where isFirst || ledger.isHolding {
                 calls.call(other, PeerMethods.revocations, holds.report(for: other), within: .seconds(2)) { answer in
                     if let report = try? answer.get() { holds.receive(report, from: other) }
                 }

@@ -34,6 +34,8 @@ package final class HoldExchange: Sendable {
     private static let maximumAge = 6
     private static let maximumNewsCount = 64
 
+    /// Called on any thread when a report names a hold that this process may lack. It should lead to ``learn(in:)``.
+    package let onNews = LockedFunction<Void>()
     private let ledger: TrapLedger
     private let state = Locked(State())
 
@@ -58,22 +60,40 @@ package final class HoldExchange: Sendable {
     package func receive(_ bytes: [UInt8], from member: NodeID) {
         let report = try? HoldReport(decoding: bytes)
         state.withLock { $0.heard[member] = report.map { Heard(report: $0) } }
+        if report?.news.isEmpty == false { onNews(()) }
+    }
+
+    /// Takes over what the others have reported, also before the replicas have started. It may wait for the disk.
+    ///
+    /// A new or returning process can lead before its next ``update(_:)``, and would then let held work run.
+    package func learn(in cluster: Cluster) {
+        let reports = reports(in: cluster)
+        ledger.change { take(reports, into: &$0) }
     }
 
     /// Call it after each ``interval``, once the replicas have started. It may wait for the disk.
     package func update(_ cluster: Cluster) {
-        let reports = state.withLock { state in
+        state.withLock { state in
             state.cluster = cluster
             state.heard = state.heard.filter { $0.value.age < Self.maximumAge }
             for member in state.heard.keys { state.heard[member]?.age += 1 }
-            return cluster.others.compactMap { state.heard[$0]?.report }.filter { $0.generation == cluster.generation }
         }
+        let reports = reports(in: cluster)
         ledger.change { traps in
-            for report in reports { HoldRules.merge(report.news, into: &traps) }
-            HoldRules.revive(&traps, of: ledger.build)
+            take(reports, into: &traps)
             guard reports.count == cluster.others.count else { return }
             HoldRules.endHolds(&traps, running: reports.map(\.release) + [release(in: cluster)])
         }
+    }
+
+    private func reports(in cluster: Cluster) -> [HoldReport] {
+        let all = state.withLock { state in cluster.others.compactMap { state.heard[$0]?.report } }
+        return all.filter { $0.generation == cluster.generation }
+    }
+
+    private func take(_ reports: [HoldReport], into traps: inout [Trap]) {
+        for report in reports { HoldRules.merge(report.news, into: &traps) }
+        HoldRules.revive(&traps, of: ledger.build)
     }
 
     private func release(in cluster: Cluster) -> HoldRules.Release {

@@ -43,6 +43,20 @@ struct HoldExchangeTests {
         #expect(holderCount == 0)
     }
 
+    @Test("A new process learns the holds from its first answer, before it reports anything", arguments: [0, 1])
+    func firstAnswer(generationOffset: UInt64) throws {
+        _ = hosts[0].traps.ledger.hold(.timer, named: "redeem")
+        settle()
+        let new = try TrappingMachine(2)
+        let cluster = HoldExchange.Cluster(
+            generation: new.generation + generationOffset, others: [1, 3], isVersionInForce: false)
+        let exchange = new.exchange
+        exchange.onNews.set { [weak exchange] in exchange?.learn(in: cluster) }
+        hosts[0].exchange.receive(exchange.report(for: 1), from: 2)
+        exchange.receive(hosts[0].exchange.report(for: 2), from: 1)
+        #expect(new.traps.isHolding == (generationOffset == 0))
+    }
+
     @Test("A divergence holds nothing, and stays reported everywhere until an operator clears it")
     func divergence() throws {
         for _ in 1...2 { hosts[1].traps.reportDivergence(at: "ann", "ann differs") }
