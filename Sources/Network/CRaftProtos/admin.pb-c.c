@@ -6202,7 +6202,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[16] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[17] =
 {
   {
     "group",
@@ -6396,12 +6396,25 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_joint",
+    23,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, is_joint),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
   12,   /* field[12] = durable_zones */
   8,   /* field[8] = generation */
   0,   /* field[0] = group */
+  16,   /* field[16] = is_joint */
   11,   /* field[11] = is_lacking */
   6,   /* field[6] = is_resting */
   14,   /* field[14] = is_trapped */
@@ -6419,7 +6432,7 @@ static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 20, 13 },
-  { 0, 16 }
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6429,7 +6442,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  16,
+  17,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   2,  raft__admin__v1__replica__number_ranges,

@@ -58,6 +58,17 @@ struct StopCheckTests {
         #expect(corrected.rows.first?.problem?.hasPrefix("host 3 is in zone z, but still counts for zone y") == true)
     }
 
+    @Test("No node or host may stop while the leader, or a member that is needed, has two sets of voters")
+    func changingVoters() throws {
+        #expect(try nodes { $0[0].isJoint = true }.refusal(ofStopping: [3]) == "the voters are changing")
+        #expect(
+            try hosts { $0[0].replicas[0].isJoint = true }.refusal(ofStopping: [3])
+                == "group a: the voters are changing")
+        #expect(try nodes { $0[1].isJoint = true }.refusal(ofStopping: [1])?.contains("node 2 is catching up") == true)
+        let behind = try hosts { $0[1].replicas[0].isJoint = true }
+        #expect(behind.refusal(ofStopping: [1])?.contains("host 2 is catching up") == true)
+    }
+
     @Test("The network is not blamed for a node that is silent because its disk is full")
     func fullNode() throws {
         let silent = try nodes { $0[0].links = MemberLinks(reached: [2], unreached: [3]) }

@@ -1184,10 +1184,14 @@ struct  Raft__Admin__V1__Replica
    * The zone that its group records for it, and that commits count. Empty if there is none, and before 0.7.0.
    */
   char *recorded_zone;
+  /*
+   * Its newest configuration has two sets of voters, which `voters` lists together. Never set before 0.7.0.
+   */
+  protobuf_c_boolean is_joint;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse

@@ -108,6 +108,8 @@ package struct GroupList: Hashable, MappedMessage {
         package var durableZones: UInt64 = 0
         /// The zone that its group records for it. Nil before 0.7.0.
         package var recordedZone: String?
+        /// Whether its newest configuration has two sets of voters, which ``voters`` lists together.
+        package var isJoint = false
 
         package init(of group: String) { self.group = group }
     }
@@ -243,5 +245,6 @@ extension GroupList.Replica: MappedMessage {
         field(&isTrapped, &message.is_trapped)
         field(&durableZones, &message.durable_zones)
         field(&recordedZone, &message.recorded_zone)
+        field(&isJoint, &message.is_joint)
     }
 }

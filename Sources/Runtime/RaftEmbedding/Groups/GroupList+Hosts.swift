@@ -63,6 +63,7 @@ extension GroupList.Replica {
         voters = node.configuration?.voters ?? []
         learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
         durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
+        isJoint = node.configuration?.isJoint == true
         recordedZone = node.configuration?.zone(of: node.id)
         problem = Self.problem(of: node, holdsSnapshots: holdsSnapshots)
         if node.role == .stopped, node.stopReason == nil {

@@ -41,6 +41,7 @@ extension GroupTable {
             if ids.count == 1, ids.isSubset(of: trapped), othersAreSound || servesNobody { return nil }
             var group = StopRules.Group(leader: row.leader, members: members)
             group.durableZones = Int(clamping: best.durableZones)
+            group.isJoint = best.isJoint
             return StopRules.refusal(ofStopping: ids, in: group, noun: "host").map { (best.group, $0) }
         }
     }
@@ -62,7 +63,7 @@ extension GroupTable {
         // A leader's problem may be about another member, such as the one that is to stop.
         member.problem = host?.problem ?? (role == .leader || replica.onlyHolds ? nil : replica.problem)
         member.followsLeader = hasRole && replica.term == best.term && replica.leader == best.leader
-        member.isCaughtUp = replica.movingFrom == nil && !replica.isLacking && lag <= maximumLag
+        member.isCaughtUp = replica.movingFrom == nil && !replica.isLacking && !replica.isJoint && lag <= maximumLag
         return member
     }
 }

@@ -27,7 +27,7 @@ extension ClusterStatus {
         member.followsLeader = own?.leader?.id == leader.id
         member.isReachedByLeader = peer?.isReachable == true
         member.stall = peer?.incompatibility ?? peer?.stall
-        member.isCaughtUp = peer?.steadyFor != nil
+        member.isCaughtUp = peer?.steadyFor != nil && own?.isJoint != true
         return member
     }
 }
