@@ -14,6 +14,9 @@ public struct VoterQuorum: Sendable {
         sets.allSatisfy { set in set.count(where: agrees) >= Self.majority(of: set.count) }
     }
 
+    /// Whether a voter that does not reach these members could be elected.
+    package func isReached(without missing: [NodeID]) -> Bool { isReached { !missing.contains($0) } }
+
     /// Whether a quorum can no longer be reached, given the voters that have refused.
     public func isLost(where refuses: (NodeID) -> Bool) -> Bool {
         sets.contains { set in set.count - set.count(where: refuses) < Self.majority(of: set.count) }

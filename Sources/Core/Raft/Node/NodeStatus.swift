@@ -238,8 +238,6 @@ public struct PeerStatus: Sendable, Hashable {
     public var stall: String?
     /// Whether the peer reaches fewer voters than the leader, or has a slower disk.
     package var wouldLeadWorse = false
-    /// Whether it is not known to reach enough voters to be elected.
-    package var lacksMajority = false
 
     init(_ progress: Progress, last: LogIndex, now: Instant) {
         id = progress.peer

@@ -11,9 +11,11 @@ struct BalanceRules {
         /// Lower is better: 0 in a zone for leaders, 1 in another one, 2 when draining.
         let rank: Int
         var leaderCount: Int
+        let unreachable: [NodeID]
 
         init(_ id: NodeID, _ beat: HostBeat, leaderZones: Set<String>) {
             self.id = id
+            unreachable = beat.unreachable
             let isInZone = leaderZones.isEmpty || beat.zone.map(leaderZones.contains) == true
             rank = beat.isDraining ? 2 : isInZone ? 0 : 1
             leaderCount = min(beat.leaderCount, 1 << 30)
@@ -75,8 +77,11 @@ struct BalanceRules {
         // A group's own preference would take the leadership back.
         guard isDraining || !voters.contains(where: { configuration.preference(of: $0) == .preferred })
         else { return nil }
+        // The beats tell this, because the status of a group that rests stays as it was.
+        let electable = others.filter { VoterQuorum(configuration).isReached(without: $0.unreachable) }.map(\.id)
         let able = status.peers.filter {
-            $0.isReachable && $0.steadyFor != nil && !$0.lacksMajority && configuration.preference(of: $0.id) != .never
+            $0.isReachable && $0.steadyFor != nil && configuration.preference(of: $0.id) != .never
+                && electable.contains($0.id)
         }
         let unwell = able.filter { $0.wouldLeadWorse || $0.stall != nil }.map(\.id) + status.differingMembers
         return successor(among: able.map(\.id), unwell: unwell, voters: voters)

@@ -148,7 +148,6 @@ extension LeaderRules {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
             shown.wouldLeadWorse = wouldLeadWorse(peer, state)
-            shown.lacksMajority = lacksMajority(peer, state)
             return shown
         }
         if let configuration = state.membership.current {

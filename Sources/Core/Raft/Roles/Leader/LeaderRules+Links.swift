@@ -45,7 +45,7 @@ extension LeaderRules {
         guard let missing = missingPeers(of: peer, state), !missing.isEmpty,
             let configuration = state.membership.current
         else { return false }
-        return !VoterQuorum(configuration).isReached { !missing.contains($0) }
+        return !VoterQuorum(configuration).isReached(without: missing)
     }
 
     /// Whether that has lasted for so long that the links are broken.
