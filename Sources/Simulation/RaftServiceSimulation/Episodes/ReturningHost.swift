@@ -3,7 +3,8 @@ struct ReturningHost: Episode {
     let world: ServiceWorld
 
     func run() throws {
-        let lost = world.pick(world.hosts)
+        // A host that has never had a replica is empty, and rightly joins the restored ones.
+        let lost = world.pick(world.hosts.filter { host in world.groups.contains { host.node(of: $0) != nil } })
         let supersedes = world.chance(30)
         // It learns where the leaders are.
         _ = payInEveryGroup(through: lost)
