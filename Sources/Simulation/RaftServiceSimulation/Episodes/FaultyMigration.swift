@@ -7,9 +7,13 @@ struct FaultyMigration: Episode {
         try RaffleClient(world: world).send(Raffle.Prize(), to: Raffle.ids[group][0])
         try Audit(world: world).run()
         world.load = .usual
-        let host = world.pick(try world.voters(of: group))
         let person = Operator(world: world)
-        try world.wait("O2") { person.refusal(ofStopping: host) }
+        var host = world.hosts[0]
+        // It is chosen again after each wait, because the planner may move the group with the data.
+        try world.wait("O2") {
+            host = world.pick(try world.voters(of: group))
+            return person.refusal(ofStopping: host)
+        }
         try person.stop(host, isOrderly: true)
 
         host.version += 1
