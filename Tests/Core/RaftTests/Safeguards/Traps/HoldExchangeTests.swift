@@ -50,7 +50,7 @@ struct HoldExchangeTests {
         let new = try TrappingMachine(2)
         let cluster = HoldExchange.Cluster(
             generation: new.generation + generationOffset, others: [1, 3], isVersionInForce: false)
-        let exchange = new.exchange
+        let exchange: HoldExchange = new.exchange
         exchange.onNews.set { [weak exchange] in exchange?.learn(in: cluster) }
         hosts[0].exchange.receive(exchange.report(for: 1), from: 2)
         exchange.receive(hosts[0].exchange.report(for: 2), from: 1)
