@@ -47,7 +47,8 @@ struct Disorder: Episode {
             host.start()
         case .runWithoutDisk:
             guard world.placement.isDispensable(host) else { return }
-            let groups = world.groups.filter { host.node(of: $0) != nil }
+            // The move would make a learner a voter, whose loss with this disk could cost the majority.
+            let groups = try world.groups.filter { try world.voters(of: $0).contains { $0 === host } }
             host.crash(losingPower: true)
             try host.machine.withoutDisk {
                 host.awaitStart()
