@@ -1,3 +1,4 @@
+import Raft
 import Testing
 
 @testable import RaftServiceSimulation
@@ -34,6 +35,17 @@ struct BankLedgerTests {
     @Test("A correct transfer must not come back")
     func returned() {
         #expect(audit(credited: [0], returned: [1]) == "M1")
+    }
+
+    @Test("A recovery excuses a second credit only if a second entry has sent it, and a gap is reported")
+    func secondCredit() {
+        func recover(_ ledger: inout BankLedger, paidInTerms terms: [Term]) {
+            for term in terms { ledger.notePayment(of: 1, in: LogID(term: term, index: 9)) }
+            ledger.recover(group: 0)
+        }
+        #expect(audit(credited: [0, 1, 1], gaps: [1]) { recover(&$0, paidInTerms: [7]) } == "M3")
+        #expect(audit(credited: [0, 1, 1]) { recover(&$0, paidInTerms: [7, 8]) } == "M3")
+        #expect(audit(credited: [0, 1, 1], gaps: [1]) { recover(&$0, paidInTerms: [7, 8]) } == nil)
     }
 
     @Test("A recovery excuses a lost transfer only if a gap is reported")

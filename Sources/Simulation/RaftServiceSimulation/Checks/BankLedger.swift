@@ -10,6 +10,12 @@ struct BankLedger {
         /// Whether the outside world has heard of it, and the key of that effect in the current generation.
         var isAnnounced = false
         var effect: String?
+        /// The entries in which its payment was applied.
+        var entries: Set<LogID> = []
+
+        /// Whether a recovery may have lost the entry that sent it, and another entry has sent it again: a timer that fired
+        /// again, or a client's earlier attempt that a cut-off leader had never committed.
+        var mayBeSentAgain: Bool { isExposed && (order.kind == .delayed || entries.count > 1) }
 
         var groups: Set<Int> { [SimulatedBank.group(of: sender), SimulatedBank.group(of: order.receiver)] }
     }
@@ -33,6 +39,8 @@ struct BankLedger {
     mutating func acknowledge(_ number: Int) {
         if number >= firstAfterRestore { transfers[number].isAcknowledged = true }
     }
+
+    mutating func notePayment(of number: Int, in entry: LogID) { transfers[number].entries.insert(entry) }
 
     /// Notes an attempt of an effect. Returns false if an earlier one had another key, so that it would count twice.
     mutating func announce(_ number: Int, as key: String) -> Bool {
@@ -82,8 +90,8 @@ struct BankLedger {
             }) {
                 throw Violation(invariant: "M6", text: "the effect of transfer \(number) has never run")
             }
-            // A timer fires again if a recovery has lost the entry in which it fired. That must be reported as a gap.
-            let once = own.credited.filter { !(transfers[$0].isExposed && transfers[$0].order.kind == .delayed) }
+            // A transfer that is sent again must be reported as a gap, which is checked below.
+            let once = own.credited.filter { !transfers[$0].mayBeSentAgain }
             guard Set(once).count == once.count,
                 own.credited.allSatisfy({ transfers[$0].order.receiver == id })
             else { throw Violation(invariant: invariant, text: "\(id) has got a transfer twice, or another's") }

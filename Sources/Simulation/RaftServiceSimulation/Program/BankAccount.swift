@@ -78,6 +78,7 @@ struct BankAccount: ReplicatedActor, Equatable {
             if program?.ignoresPayments == true { return orders.map(\.number) }
             for order in orders {
                 program?.reach(.payment, of: order.number)
+                SimulatedBank.world?.ledger.notePayment(of: order.number, in: context.entry)
                 if order.kind == .delayed {
                     context.setTimer(order, after: .milliseconds(order.amount))
                 } else {
