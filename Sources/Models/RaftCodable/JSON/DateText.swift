@@ -25,7 +25,9 @@ enum DateText {
 
     private static func text(ofWhole seconds: Int, fraction: String) -> String {
         let firstDay = days(before: 1)
-        let (dayCount, time) = (seconds - firstDay * secondsPerDay).quotientAndRemainder(dividingBy: secondsPerDay)
+        let secondsSinceFirstDay = seconds - firstDay * secondsPerDay
+        let dayCount = secondsSinceFirstDay / secondsPerDay
+        let time = secondsSinceFirstDay % secondsPerDay
         let clock = [time / 3600, time / 60 % 60, time % 60].map { $0.padded(toDigits: 2) }.joined(separator: ":")
         return "\(date(ofDay: firstDay + dayCount))T\(clock)\(fraction)Z"
     }
