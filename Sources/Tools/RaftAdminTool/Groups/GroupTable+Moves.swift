@@ -4,13 +4,11 @@ extension GroupTable {
     /// Judges the moves of `raft group replace-host`.
     struct MoveCheck {
         private var hosts: [NodeID: GroupList] = [:]
-        private var replicas: [NodeID: [String: GroupList.Replica]] = [:]
+        private let replicas: [NodeID: [String: GroupList.Replica]]
 
         init(_ table: GroupTable) {
-            for list in table.lists {
-                hosts[list.host] = list
-                for replica in list.replicas { replicas[list.host, default: [:]][replica.group] = replica }
-            }
+            replicas = table.replicasByHost()
+            for list in table.lists { hosts[list.host] = list }
         }
 
         /// Returns why the move would leave its group less safe; nil if it would not.

@@ -1,6 +1,15 @@
 // Describes the groups on hosts to `StopRules`.
 
 extension GroupTable {
+    /// The replicas of each host that has answered, by the name of their group.
+    func replicasByHost() -> [NodeID: [String: GroupList.Replica]] {
+        var replicas: [NodeID: [String: GroupList.Replica]] = [:]
+        for list in lists {
+            for replica in list.replicas { replicas[list.host, default: [:]][replica.group] = replica }
+        }
+        return replicas
+    }
+
     /// How many entries a replica may lag behind another that was asked a moment later.
     private static let maximumLag: UInt64 = 10_000
 
@@ -20,10 +29,7 @@ extension GroupTable {
 
     private func refusals(ofStopping ids: Set<NodeID>) -> [(group: String, reason: String)] {
         let lists = lists
-        var replicas: [NodeID: [String: GroupList.Replica]] = [:]
-        for list in lists {
-            for replica in list.replicas { replicas[list.host, default: [:]][replica.group] = replica }
-        }
+        let replicas = replicasByHost()
         return rows.compactMap { row in
             let best = row.replica
             // A learner may hold the only copy in its zone.
