@@ -39,7 +39,7 @@ struct KeyValueProfile {
 
     init(seed: UInt64, isCalm: Bool) {
         var random = RandomSource(seed: seed)
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         callerCount = pick([1, 2, 3, 4])
         watcherCount = pick([1, 2, 4, 6])
         holderCount = pick([1, 2, 3])

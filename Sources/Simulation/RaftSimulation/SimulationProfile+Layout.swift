@@ -21,7 +21,7 @@ extension SimulationProfile {
     private mutating func drawZones(_ source: RandomSource) {
         var random = source
         func chance(_ percent: UInt64) -> Bool { random.next() % 100 < percent }
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         func draw(_ range: ClosedRange<Int64>) -> Int64 {
             range.lowerBound + Int64(random.next() % UInt64(range.upperBound - range.lowerBound + 1))
         }

@@ -26,7 +26,7 @@ extension SimulationProfile {
         }
         guard variation != 0 else { return own }
         var random = RandomSource(seed: variation &+ id.rawValue &* 0x9E37_79B9_7F4A_7C15)
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         let halves = pick([2, 2, 3, 4])
         let beats = pick([1, 1, 2])
         if !hasZones {
@@ -88,7 +88,7 @@ extension SimulationProfile {
     /// Makes snapshots depend on log size or time instead of the number of entries.
     mutating func drawPolicy(_ source: RandomSource) {
         var random = source
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         guard random.next() % 100 < 35 else { return }
         let bytes = pick([200, 2000, 20_000])
         let interval = pick([Duration.milliseconds(200), .seconds(1), .seconds(4)])

@@ -156,7 +156,7 @@ public struct SimulationProfile: Sendable {
     public init(seed: UInt64, nodeCount given: Int? = nil, name: Name = .swarm) {
         var random = RandomSource(seed: seed)
         func chance(_ percent: UInt64) -> Bool { random.next() % 100 < percent }
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         self.name = name
         let isCalm = name == .calm || name == .idle
         let drawn = pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 7])
@@ -308,7 +308,7 @@ public struct SimulationProfile: Sendable {
     /// Draws from a separate random source, so that runs without sessions do not change.
     private mutating func drawSessions(_ source: RandomSource) {
         var random = source
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         guard random.next() % 100 < 30 else { return }
         workload.sessionClientCount = pick([1, 2, 2, 4])
         configuration.maximumSessions = pick([1, 2, 3, 100])
@@ -334,7 +334,7 @@ public struct SimulationProfile: Sendable {
     /// Draws from a separate random source, so that runs without preferences do not change.
     private mutating func drawPreferences(_ source: RandomSource) {
         var random = source
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         configuration.steadyInterval = pick([.milliseconds(50), .milliseconds(500), .seconds(2)])
         configuration.preferenceInterval = pick([.milliseconds(300), .seconds(1), .seconds(5)])
         configuration.promotesLearners = random.next() % 2 == 0
@@ -355,7 +355,7 @@ public struct SimulationProfile: Sendable {
     /// also requested explicitly.
     private mutating func drawSnapshots(_ source: RandomSource) -> Bool {
         var random = source
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         makesSnapshots = random.next() % 100 < 60
         configuration.snapshotPolicy = SnapshotPolicy(entryCount: pick([1, 3, 10, 50, 250, nil]), logBytes: nil)
         configuration.maximumKeptEntries = pick([0, 1, 5, 20, 300])

@@ -14,7 +14,7 @@ package protocol HostSurroundings: AnyObject, Sendable {
 }
 
 extension HostSurroundings {
-    package func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+    package func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
     /// Returns nanoseconds.
     package func time(upTo milliseconds: UInt64) -> Int64 { Int64(random.next() % (milliseconds * 1_000_000)) }
 }

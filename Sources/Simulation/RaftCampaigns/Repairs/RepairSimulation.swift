@@ -18,7 +18,7 @@ package final class RepairSimulation {
 
     package init(seed: UInt64, onLine: (@Sendable (String) -> Void)? = nil) throws {
         var random = RandomSource(seed: seed ^ 0x7265_7061)
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         var profile = SimulationProfile(seed: seed, nodeCount: pick([3, 3, 5]), name: .calm)
         (profile.spareCount, profile.leaseWindow, profile.slowdown) = (3, nil, .nothing)
         profile.layout = ClusterLayout(zoneCount: pick([0, 3, 3]), durableZones: pick([1, 2]), witness: pick([0, 3]))
@@ -73,7 +73,7 @@ package final class RepairSimulation {
             faults: episodeCount, highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace)
     }
 
-    func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+    func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
     var now: Instant { world.scheduler.now }
     var members: ClusterConfiguration? { world.checker.committedConfiguration }
     var leader: SimulatedNode? { world.nodes.last { $0.role == .leader } }

@@ -10,13 +10,12 @@ package final class MaintenanceSimulation {
 
     package init(seed: UInt64, onLine: (@Sendable (String) -> Void)? = nil) throws {
         var random = RandomSource(seed: seed ^ 0x6D61_696E)
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
-        var profile = SimulationProfile(seed: seed, nodeCount: pick([3, 3, 4, 5, 5]), name: .calm)
+        var profile = SimulationProfile(seed: seed, nodeCount: random.pick([3, 3, 4, 5, 5]), name: .calm)
         profile.spareCount = 0
         profile.leaseWindow = nil
         profile.slowdown = .nothing
         profile.layout = ClusterLayout(
-            zoneCount: 3, durableZones: pick([1, 2]), witness: pick([0, 0, 3]),
+            zoneCount: 3, durableZones: random.pick([1, 2]), witness: random.pick([0, 0, 3]),
             delays: [5_000_000, 30_000_000, 40_000_000])
         profile.configuration = Configuration(id: 1, cluster: profile.configuration.cluster)
         profile.variation = 0
@@ -52,7 +51,7 @@ package final class MaintenanceSimulation {
             highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace)
     }
 
-    private func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+    private func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
 
     private var leader: SimulatedNode? {
         world.nodes.filter { $0.role == .leader }.max { $0.term < $1.term }

@@ -17,7 +17,7 @@ struct LayoutChanges {
     mutating func pause() -> Int64 { 200_000_000 + Int64(random.next() % 3_000_000_000) }
 
     mutating func next(_ nodes: [SimulatedNode]) -> (at: SimulatedNode, request: ConfigurationRequest) {
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         let stranger = pick(nodes)
         let leader = nodes.last { $0.role == .leader }
         let asked = random.next() % 8 == 0 ? stranger : leader ?? stranger

@@ -14,7 +14,7 @@ struct ZoneFaults {
         func draw(_ range: ClosedRange<Int64>) -> Int64 {
             range.lowerBound + Int64(random.next() % UInt64(range.upperBound - range.lowerBound + 1))
         }
-        func pick<Value>(_ values: [Value]) -> Value { values[Int(random.next() % UInt64(values.count))] }
+        func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
         func members(_ zone: Int) -> [NodeID] { nodes.map(\.id).filter { layout.zone(of: $0) == zone } }
         func ways(from some: [NodeID], to others: [NodeID]) -> [NodePair] {
             some.flatMap { a in others.map { NodePair(from: a, to: $0) } }
