@@ -1,12 +1,12 @@
 struct HeldCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "held", abstract: "List, retry and drop what is held after a trap in the program.",
+        commandName: "held", abstract: "List, retry and drop held (quarantined) work and dead letters.",
         subcommands: [HeldList.self, HeldAdd.self, HeldRetry.self, HeldDrop.self])
 }
 
 struct HeldList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List what is held or hangs, and the work that waits, in all groups.",
+        commandName: "list", abstract: "List holds, hangs, dead letters and divergences in all groups.",
         discussion: """
             It asks every node or host for its holds, which needs no leader. The leaders add the work that waits: held \
             messages between actors, timers and effects, and undelivered messages that the program has not handled.
@@ -81,7 +81,7 @@ struct HeldRetry: AsyncParsableCommand {
 
 struct HeldDrop: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "drop", abstract: "Give up on waiting messages, or on a held effect or timer.",
+        commandName: "drop", abstract: "Discard parked messages (dead letters), or a held effect or timer.",
         discussion: """
             The application is not told. These words drop many messages between actors, in all groups: `undelivered` those \
             that could not be delivered, `replies` the held replies and calls of `undelivered`, and `messages` all that wait.

@@ -1,6 +1,6 @@
 struct Group: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "List, create, move and delete the groups on hosts of many groups.",
+        abstract: "List, create, move and delete the Raft groups on hosts (Multi-Raft).",
         discussion: """
             For services of actors, and programs that use withRaftHost. If a change ends with exit code 5, the same command \
             completes it. For one group, `raft status`, `top`, `member`, `leader` and `snapshot` take --group.

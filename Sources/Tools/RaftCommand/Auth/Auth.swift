@@ -6,7 +6,7 @@ internal import RaftTransport
 
 struct Auth: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Say which clients may read and write which keys.",
+        abstract: "Manage permissions: which clients may read and write which keys.",
         discussion: """
             A user is the NAME in a client's identity, raft://CLUSTER/ROLE/NAME. The rules apply once they are enabled: from \
             then on a client may do only what they allow. These commands need the context's admin certificate.
