@@ -57,7 +57,7 @@ private final class DevService {
 
 @Suite("Programs of actors, as processes", .processes, .serialized, .timeLimit(.minutes(20)))
 struct ActorProgramTests {
-    @Test("The README's counter needs no other program, stops at a signal, and keeps its total")
+    @Test("The counter example needs no other program, stops at a signal, and keeps its total")
     func counter() async throws {
         let service = try DevService("CounterExample")
         var totals: [Int] = []

@@ -8,17 +8,6 @@ struct ReadmeTests {
         try String(contentsOf: Repository.file(path), encoding: .utf8)
     }
 
-    @Test("The counter example is the one that is compiled")
-    func counter() throws {
-        let readme = try Self.text("README.md")
-        let shown = readme.components(separatedBy: "<!-- counter: begin -->\n```swift\n").dropFirst().first?
-            .components(separatedBy: "```\n<!-- counter: end -->").first
-        #expect(
-            try shown == Self.text("Examples/Actors/Counter/Counter.swift"),
-            "copy Examples/Actors/Counter/Counter.swift between the two marks of README.md")
-        #expect(try #require(shown).count(where: \.isNewline) <= 40)
-    }
-
     @Test("Every module is listed with its layer in the page about the architecture")
     func map() throws {
         let rows = try Self.text("docs/internals/architecture.md").split(separator: "\n")
