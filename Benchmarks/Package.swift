@@ -30,6 +30,7 @@ let package = Package(
     products: [
         .executable(name: "raft-benchmark", targets: ["RaftBenchmark"]),
         .executable(name: "actor-benchmark", targets: ["ActorBenchmark"]),
+        .executable(name: "vote-benchmark", targets: ["VoteBenchmark"]),
     ],
     dependencies: [
         // The name is given because a clone's folder may have another one.
@@ -64,6 +65,14 @@ let package = Package(
             name: "ActorBenchmark",
             dependencies: [
                 .product(name: "RaftRuntime", package: "swift-raft"), .product(name: "Logging", package: "swift-log"),
+            ],
+            swiftSettings: settings),
+        // The vote counter of the manual. It too imports only what a user's program would.
+        .executableTarget(
+            name: "VoteBenchmark",
+            dependencies: [
+                .product(name: "RaftRuntime", package: "swift-raft"), .product(name: "Logging", package: "swift-log"),
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings),
         .testTarget(

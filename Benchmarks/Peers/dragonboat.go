@@ -1,10 +1,6 @@
 // Three nodes of dragonboat, on disk with mutual TLS. Each Raft group ("shard") has a replica on every node.
 //
-// To build it with Go 1.25 or later, in a copy of this folder:
-//
-//	go mod init peers
-//	go get github.com/lni/dragonboat/v4@master
-//	go build -o dragonboat dragonboat.go load.go
+// Benchmarks/get-peers builds it.
 package main
 
 import (
@@ -34,7 +30,7 @@ var (
 )
 
 func main() {
-	flag.Parse()
+	parseOptions()
 	if *data == "" {
 		check(errors.New("--data is missing: dragonboat has no log in memory"))
 	}
@@ -85,7 +81,8 @@ func main() {
 		sessions = append(sessions, nodes[leader(shard)].GetNoOPSession(shard))
 	}
 	spreadLeaders(nodes, sessions)
-	measure(func(client int, command []byte) error {
+	measure(func(client int) error {
+		command := make([]byte, *valueSize)
 		session := sessions[client%*groups]
 		timeout, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()

@@ -1,10 +1,6 @@
 // Three nodes of hashicorp/raft: in memory, or on disk with raft-wal and mutual TLS.
 //
-// To build it with Go 1.25 or later, in a copy of this folder:
-//
-//	go mod init peers
-//	go get github.com/hashicorp/raft@v1.7.3 github.com/hashicorp/raft-wal@v0.4.2
-//	go build -o hashicorp hashicorp.go load.go
+// Benchmarks/get-peers builds it.
 package main
 
 import (
@@ -22,8 +18,10 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 )
 
+var votes = flag.Bool("votes", false, "run the vote counter instead of a state machine that does nothing")
+
 func main() {
-	flag.Parse()
+	parseOptions()
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: os.Stderr})
 	transports := memoryTransports()
 	if *data != "" {
@@ -44,12 +42,20 @@ func main() {
 		logs, stable := stores(id)
 		snapshots := raft.NewDiscardSnapshotStore()
 		check(raft.BootstrapCluster(config, logs, stable, snapshots, transport, members))
-		node, err := raft.NewRaft(config, machine{}, logs, stable, snapshots, transport)
+		var state raft.FSM = machine{}
+		if *votes {
+			state = tally{counts: map[string]int{}}
+		}
+		node, err := raft.NewRaft(config, state, logs, stable, snapshots, transport)
 		check(err)
 		nodes = append(nodes, node)
 	}
 	leader := leader(nodes)
-	measure(func(_ int, command []byte) error { return leader.Apply(command, time.Minute).Error() })
+	if *votes {
+		measure(voter(leader))
+		return
+	}
+	measure(func(_ int) error { return leader.Apply(make([]byte, *valueSize), time.Minute).Error() })
 }
 
 func name(id int) raft.ServerID { return raft.ServerID(fmt.Sprint(id)) }

@@ -1,7 +1,8 @@
 // What all programs in this folder share: the options, the certificates, and the callers.
 //
-// Each program but nats.go runs three nodes of a Raft library in one process, writes to them, and prints one line of JSON, such as
-// {"commandsPerSecond":1234.5}. `raft-benchmark cluster` and `raft-benchmark durable` run it with --peer NAME=PATH.
+// Each program but nats.go runs three nodes of a Raft library in one process, writes to them, and ends with a line
+// of JSON, such as {"commandsPerSecond":1234.5,"count":3704}. `raft-benchmark cluster` and `raft-benchmark durable` run
+// it with --peer NAME=PATH.
 package main
 
 import (
@@ -29,16 +30,30 @@ var (
 	data      = flag.String("data", "", "a new directory for the nodes' logs; without it, they are in memory")
 )
 
-// measure prints the rate of all clients. A warm-up of a tenth of the time comes first.
-func measure(write func(client int, command []byte) error) {
+// version is that of the measured library. The linker sets it: -ldflags "-X main.version=1.2.3".
+var version = "unknown"
+
+func parseOptions() {
+	printsVersion := flag.Bool("version", false, "print the version of the measured library")
+	flag.Parse()
+	if *printsVersion {
+		fmt.Println(version)
+		os.Exit(0)
+	}
+}
+
+// measure prints the rate of all clients. A warm-up of a tenth of the time comes first, and ends with the line
+// "measuring". Benchmarks/measure counts system calls between the two lines.
+func measure(write func(client int) error) {
 	drive(*clients, *seconds/10, write)
-	_, rate := drive(*clients, *seconds, write)
-	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{"commandsPerSecond": rate}))
+	fmt.Println("measuring")
+	count, rate := drive(*clients, *seconds, write)
+	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{"commandsPerSecond": rate, "count": count}))
 }
 
 // drive calls write from several clients at once. They are numbered from 0. Each makes its next call when it gets its
 // answer.
-func drive(clients int, seconds float64, write func(client int, command []byte) error) (count, rate float64) {
+func drive(clients int, seconds float64, write func(client int) error) (count, rate float64) {
 	var total atomic.Int64
 	var group sync.WaitGroup
 	start := time.Now()
@@ -46,7 +61,7 @@ func drive(clients int, seconds float64, write func(client int, command []byte) 
 		group.Go(func() {
 			calls := int64(0)
 			for ; time.Since(start).Seconds() < seconds; calls++ {
-				check(write(client, make([]byte, *valueSize)))
+				check(write(client))
 			}
 			total.Add(calls)
 		})

@@ -1,9 +1,7 @@
 // Counters in NATS JetStream, for Benchmarks/measure: three server processes, mutual TLS, and a counter
 // stream with three replicas that syncs every write. Each increment has an id, so that a repetition is not counted twice.
 //
-// It needs Linux, and nats-server 2.12 or later in PATH. To build it with Go 1.25 or later:
-//
-//	go build -o nats nats.go load.go
+// It needs Linux, and nats-server 2.12 or later in PATH. Benchmarks/get-peers builds it.
 package main
 
 import (
@@ -31,7 +29,7 @@ import (
 var port = flag.Int("port", 22120, "the servers listen on the 13 ports above this one")
 
 func main() {
-	flag.Parse()
+	parseOptions()
 	if *data == "" {
 		check(errors.New("name a new directory with --data"))
 	}
@@ -53,7 +51,7 @@ func main() {
 	for client := range answers {
 		answers[client] = make(chan string, 1)
 	}
-	increment := func(client int, _ []byte) error {
+	increment := func(client int) error {
 		connections[client%len(connections)].increment(answers[client])
 		if answer := <-answers[client]; !strings.Contains(answer, `"val":`) {
 			return fmt.Errorf("an increment has failed: %s", answer)

@@ -10,6 +10,7 @@ struct PeerTests {
     @Test("The rate is read from a line of JSON")
     func line() {
         #expect(Peer.rate(in: #"{"commandsPerSecond":1234.5}"# + "\n") == 1234.5)
+        #expect(Peer.rate(in: "measuring\n" + #"{"commandsPerSecond":2,"count":6}"# + "\n") == 2)
         #expect(Peer.rate(in: #"{"commandsPerSecond":0}"#) == nil)
         #expect(Peer.rate(in: "1234.5") == nil)
     }

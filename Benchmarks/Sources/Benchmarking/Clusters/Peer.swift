@@ -95,10 +95,11 @@ public struct Peer: Sendable {
             + (load.directory.map { ["--data", $0] } ?? []) + load.more
     }
 
-    /// Parses a line such as `{"commandsPerSecond":1234.5}`.
+    /// Parses the last line, such as `{"commandsPerSecond":1234.5}`.
     static func rate(in output: String) -> Double? {
         struct Result: Decodable { var commandsPerSecond: Double }
-        let result = try? JSONDecoder().decode(Result.self, from: Data(output.utf8))
+        guard let line = output.split(separator: "\n").last else { return nil }
+        let result = try? JSONDecoder().decode(Result.self, from: Data(line.utf8))
         return result.flatMap { $0.commandsPerSecond > 0 ? $0.commandsPerSecond : nil }
     }
 

@@ -1,0 +1,60 @@
+internal import ArgumentParser
+internal import Foundation
+internal import RaftRuntime
+
+/// The program `vote-benchmark`. It has the options and the output of the programs in the folder `Peers`.
+@main
+struct VoteBenchmark: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "vote-benchmark",
+        abstract: "Measure the vote counter of docs/library/nodes.md.",
+        discussion: """
+            Three nodes run in this process with default settings, on disk, with mutual TLS. Each caller is a task that \
+            votes again when it gets its answer. After a warm-up of a tenth of the time, the program prints \
+            "measuring". It ends with one line of JSON, and fails if a vote was lost or counted twice.
+
+            --tuning takes the first steps of these:
+
+            1  Propose at the leader without options.
+            2  Apply commands on the node's event loop.
+            3  Encode commands by hand.
+            """)
+
+    @Option(help: ArgumentHelp("The number of concurrent callers.", valueName: "n")) var clients = 1024
+    @Option(help: ArgumentHelp("The duration of the measurement.", valueName: "s")) var seconds = 3.0
+    @Option(help: ArgumentHelp("The size of each vote's note.", valueName: "bytes")) var valueSize = 16
+    @Flag(help: "Put a third of the callers at each node, instead of all at the leader.") var spread = false
+    @Flag(help: "Give each caller a session.") var sessions = false
+    @Option(help: ArgumentHelp("The number of tuning steps.", valueName: "n")) var tuning = 0
+    @Option(help: ArgumentHelp("A new directory for the nodes, on a real disk.", valueName: "dir")) var data: String
+    @Option(help: ArgumentHelp("The nodes listen on the three ports above this one.", valueName: "n")) var port = 28140
+
+    func validate() throws {
+        guard (1...65_536).contains(clients) else { throw ValidationError("--clients \(clients): 1 to 65536") }
+        guard (0.1...600).contains(seconds) else { throw ValidationError("--seconds \(seconds): 0.1 to 600") }
+        guard (0...1_000_000).contains(valueSize) else {
+            throw ValidationError("--value-size \(valueSize): 0 to 1000000")
+        }
+        guard (0...3).contains(tuning) else { throw ValidationError("--tuning \(tuning): 0 to 3") }
+        guard (1...65_532).contains(port) else { throw ValidationError("--port \(port): 1 to 65532") }
+        if tuning > 0, spread || sessions {
+            throw ValidationError("--tuning proposes without options; omit --spread and --sessions")
+        }
+    }
+
+    func run() async throws {
+        switch tuning {
+        case 0, 1: try await measure(Votes.self)
+        case 2: try await measure(InlineVotes.self)
+        default: try await measure(EncodedVotes.self)
+        }
+    }
+
+    private func measure<Counter: VoteCounter>(_: Counter.Type) async throws {
+        let cluster = try Cluster<Counter>(directory: data, port: port)
+        try await cluster.run { nodes in
+            let load = try await Load(nodes: nodes, settings: self)
+            try await load.measure()
+        }
+    }
+}
