@@ -29,6 +29,8 @@ struct FailoverCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The number of times that all three nodes are restarted.", valueName: "n"))
     var starts = 20
     @Option(help: ArgumentHelp("How long the nodes are idle.", valueName: "seconds")) var idle = 20.0
+    @Flag(help: "Let the nodes derive their timers, as they do by default, and ignore --election-timeout.")
+    var defaultTimers = false
 
     func validate() throws {
         for (name, count) in [("--kills", kills), ("--stops", stops), ("--starts", starts)]
@@ -39,7 +41,9 @@ struct FailoverCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let report = try await cluster.withCluster { try await FailoverRun($0, self).report() }
+        let report = try await cluster.withCluster(hasDefaultTimers: defaultTimers) {
+            try await FailoverRun($0, self).report()
+        }
         try cluster.print(report, report.text)
         if !report.verdict.isSound { throw ExitCode(1) }
     }

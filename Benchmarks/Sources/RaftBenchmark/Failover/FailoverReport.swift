@@ -12,7 +12,8 @@ struct FailoverReport: Codable, Sendable {
     }
 
     var floors: Floors
-    var electionTimeoutMilliseconds: Double
+    /// Nil with default timers.
+    var electionTimeoutMilliseconds: Double?
     var rate: Double
     var idle: Idle
     /// The times from the loss of the leader to the first acknowledgement of a put that was due after it.
@@ -27,8 +28,8 @@ struct FailoverReport: Codable, Sendable {
         var text = floors.text
         text +=
             "idle, each of three nodes: \(shown(idle.processorShare * 100)) % of a processor, \(shown(idle.residentMebibytes)) MiB of memory, \(shown(idle.anonymousMebibytes)) MiB of anonymous memory\n"
-        text +=
-            "\(shown(rate)) puts per second, election timeout \(shown(electionTimeoutMilliseconds)) ms; time to the next acknowledged put:\n\n"
+        let timers = electionTimeoutMilliseconds.map { "election timeout \(shown($0)) ms" } ?? "default timers"
+        text += "\(shown(rate)) puts per second, \(timers); time to the next acknowledged put:\n\n"
         var table = TextTable(["EVENT", "COUNT", "MIN ms", "P50 ms", "P90 ms", "MAX ms"])
         for (name, times) in [("leader killed", killed), ("leader silent", stopped), ("cold start", started)] {
             table.add([

@@ -46,8 +46,9 @@ struct FailoverRun {
         await client.close()
         await admin.close()
         let started = try await coldStarts(endpoints)
+        let fixedTimeout = milliseconds(command.cluster.electionTimeoutNanoseconds)
         return FailoverReport(
-            floors: floors, electionTimeoutMilliseconds: milliseconds(command.cluster.electionTimeoutNanoseconds),
+            floors: floors, electionTimeoutMilliseconds: command.defaultTimers ? nil : fixedTimeout,
             rate: command.load.rate, idle: idle, killed: killed.summary, stopped: stopped.summary,
             started: started.summary, verdict: verdict, errors: load.ledger.errors())
     }
@@ -83,6 +84,10 @@ struct FailoverRun {
             }
             switch harm {
             case .kill: try await cluster.restart(leader)
+            case .stop where command.defaultTimers:
+                // A resumed node reports its pause, and the cluster would then lengthen its timers for the next turns.
+                try await cluster.kill(leader)
+                try await cluster.restart(leader)
             case .stop: Glibc.kill(node.pid, SIGCONT)
             }
         }
