@@ -1,0 +1,1 @@
+"""The parts of Benchmarks/measure, and the pages that it writes."""

@@ -1,0 +1,173 @@
+"""Turns the figures of each part into the tables of the manual."""
+import math
+from statistics import median
+from typing import Callable
+
+from .network import ROUND_TRIPS, ZONES
+from .runner import Figures
+
+Runs = list[float]
+
+
+def rounded(value: float, digits: int = 3) -> float:
+    return float(f"{value:.{digits}g}")
+
+
+def number(value: float, digits: int = 3) -> str:
+    """Rounds to significant digits."""
+    if value == 0:
+        return "0"
+    value = rounded(value, digits)
+    decimals = max(digits - 1 - math.floor(math.log10(value)), 0)
+    return f"{value:,.{decimals}f}"
+
+
+def cell(runs: Runs) -> str:
+    return f"{number(median(runs))} ({number(min(runs))}–{number(max(runs))})"
+
+
+def ratio(ours: Runs, theirs: Runs) -> str:
+    """Divides the medians as they are printed, so that a reader gets the same result."""
+    return number(rounded(median(ours)) / rounded(median(theirs)), 2)
+
+
+def comparison(ours: Runs, theirs: Runs | None) -> list[str]:
+    """The cells of both systems and of the ratio, or only ours."""
+    if not theirs:
+        return [cell(ours)]
+    return [cell(ours), cell(theirs), ratio(ours, theirs)]
+
+
+def table(head: list[str], rows: list[list[str]]) -> str:
+    def line(cells: list[str]) -> str:
+        return f"| {' | '.join(cells)} |"
+
+    return "\n".join([line(head), "|---" * len(head) + "|", *map(line, rows)])
+
+
+def library_table(library: Figures) -> str:
+    ours = library["ours"]
+    theirs = library.get("hashicorp", {})
+    head = ["", "swift-raft"]
+    if theirs:
+        head += [f"hashicorp/raft {library['hashicorpVersion']}", "ratio"]
+    rows = [
+        ["writes/s, 1,024 callers at the leader", *comparison(ours["leader"], theirs.get("leader"))],
+        ["writes/s, a third of them at each node", *comparison(ours["spread"], theirs.get("leader"))],
+        ["the same, each in a session", *comparison(ours["sessions"], theirs.get("leader"))],
+        ["writes/s, 64 callers with commands of 64 KiB", *comparison(ours["large"], theirs.get("large"))],
+        ["writes/s, one caller", *comparison(ours["alone"], theirs.get("alone"))]]
+    if "systemCalls" in ours:
+        rows.append(["system calls per write, one caller", *comparison(ours["systemCalls"], theirs.get("systemCalls"))])
+    return table(head, rows)
+
+
+def tuning_table(library: Figures) -> str:
+    ours = library["ours"]
+    titles = {"leader": "the manual's program", "step1": "after step 1", "step2": "after steps 1 and 2", "step3": "after steps 1 to 3"}
+    rows = [[title, cell(ours[row]), ratio(ours[row], ours["leader"])] for row, title in titles.items()]
+    return table(["1,024 callers at the leader", "writes/s", "ratio to the first row"], rows)
+
+
+def actors_table(runs: Figures) -> str:
+    head = ["", "actors"]
+    if "natsVersion" in runs:
+        head += [f"NATS {runs['natsVersion']}", "ratio"]
+    return table(head, [
+        ["increments/s, 1,024 callers, 32 groups", *comparison(runs["rate32"], runs.get("natsRate"))],
+        ["the same with 6 groups", *comparison(runs["rate6"], runs.get("natsRate"))],
+        ["increments/s, one caller, 32 groups", *comparison(runs["alone"], runs.get("natsAlone"))],
+        ["CPU µs per increment, 1,024 callers, 32 groups", *comparison(runs["time32"], runs.get("natsTime"))],
+        ["the same with 6 groups", *comparison(runs["time6"], runs.get("natsTime"))]])
+
+
+def counts_table(runs: Figures) -> str:
+    return table(["per increment, with 32 groups", "count"], [
+        ["allocations, 1,024 callers", cell(runs["allocations"])],
+        ["system calls, one caller", cell(runs["systemCalls"])]])
+
+
+def http_table(http: Figures) -> str:
+    return "\n".join(http["table"]) + f"\n\nEach of these runs has {http['messageCount']:,} messages."
+
+
+def server_table(server: Figures) -> str:
+    titles = {"puts": "puts/s", "p50": "p50 of a put, ms", "p99": "p99 of a put, ms", "time": "CPU µs of the members per put",
+              "bytes": "bytes to the disk per put and member", "alone": "p50 of one client's 2,000 puts, ms",
+              "reads": "linearizable reads/s"}
+    etcd = server.get("etcd", {})
+    head = ["", "swift-raft"]
+    if etcd:
+        head += [f"etcd {server['etcdVersion']}", "ratio", "swift-raft with etcd's client", "ratio to etcd"]
+    rows = []
+    for row, title in titles.items():
+        ours = server["ownClient"][row]
+        # Some file systems do not count written bytes.
+        if not any(ours):
+            continue
+        cells = [title, *comparison(ours, etcd.get(row))]
+        if etcd:
+            with_their_client = server["etcdClient"][row]
+            cells += [cell(with_their_client), ratio(with_their_client, etcd[row])]
+        rows.append(cells)
+    notes = (f"Failed calls of our client: {server['failedCalls']}. Elections: {server['elections']}. "
+             f"A member has {server['anonymousMebibytes']:.0f} MiB of anonymous memory.")
+    if server["failedSteps"]:
+        notes += f" Steps that failed and are left out: {server['failedSteps']}."
+    return f"{table(head, rows)}\n\n{notes}"
+
+
+def failover_table(failover: Figures) -> str:
+    titles = {"killed": "the leader is killed", "stopped": "the leader falls silent", "started": "all three nodes start"}
+    rows = []
+    for event, title in titles.items():
+        times = failover[event]
+        runs = [times["minimumMilliseconds"], times["p50Milliseconds"], times["maximumMilliseconds"]]
+        rows.append([title, cell(runs), str(times["count"])])
+    idle = failover["idle"]
+    notes = (f"An idle node uses {idle['processorShare'] * 100:.1f} % of a core and {idle['residentMebibytes']:.0f} MiB, "
+             f"including {idle['anonymousMebibytes']:.0f} MiB of anonymous memory.")
+    return f"{table(['event', 'ms to the next acknowledged put', 'runs'], rows)}\n\n{notes}"
+
+
+def wan_table(wan: Figures) -> str:
+    titles = {"put": "put, p50", "read": "linearizable read, p50", "localRead": "local read, p50",
+              "outage": "no put succeeds after A is cut off"}
+    systems = {"ours": "swift-raft"}
+    if "etcd" in wan:
+        systems["etcd"] = f"etcd {wan['etcdVersion']}"
+    rows = [["round trip to the leader", "", "0", str(ROUND_TRIPS["AB"]), str(ROUND_TRIPS["AC"])]]
+    for row, title in titles.items():
+        for system, name in systems.items():
+            by_zone = wan[system][row]
+            cells = [cell(by_zone[zone]) if zone in by_zone else "" for zone in ZONES]
+            rows.append([title if system == "ours" else "", name, *cells])
+    return table(["ms", "", *(f"client in {zone}" for zone in ZONES)], rows)
+
+
+def bare_table(by_callers: Figures) -> str:
+    peers = [name for name in by_callers["1"] if name != "swift-raft"]
+    head = ["callers", "swift-raft, writes/s"]
+    for peer in peers:
+        head += [peer, "ratio"]
+    rows = []
+    for callers, rates in by_callers.items():
+        row = [f"{int(callers):,}", cell(rates["swift-raft"])]
+        for peer in peers:
+            row += [cell(rates[peer]), ratio(rates["swift-raft"], rates[peer])]
+        rows.append(row)
+    return table(head, rows)
+
+
+# For each part, its tables by the names of their marks in the pages.
+TABLES: dict[str, dict[str, Callable[[Figures], str]]] = {
+    "library": {"library": library_table, "tuning": tuning_table},
+    "actors": {"actors": actors_table},
+    "server": {"server": server_table},
+    "failover": {"failover": failover_table},
+    "wan": {"wan": wan_table},
+    "counts": {"counts": counts_table},
+    "http": {"http": http_table},
+    "durable": {"durable": bare_table},
+    "memory": {"memory": bare_table},
+}
