@@ -2,7 +2,7 @@
 #   docker build -t swift-raft -f Deploy/Docker/Dockerfile .
 
 # The development container is this stage alone.
-FROM swift:6.3-bookworm AS tools
+FROM docker.io/library/swift:6.3-bookworm AS tools
 RUN apt-get update \
     && apt-get install -y --no-install-recommends libssl-dev liblmdb-dev libprotobuf-c-dev libsqlite3-dev pkg-config \
         protobuf-c-compiler curl git perl procps python3 python3-pip xz-utils \
@@ -16,7 +16,7 @@ RUN --mount=type=cache,target=/swift-raft/.build,sharing=locked \
     && strip -o /raft .build/release/raft \
     && .ci/packaging/notices .build >/third-party-licences.txt
 
-FROM debian:12-slim
+FROM docker.io/library/debian:12-slim
 RUN apt-get update \
     && apt-get install -y --no-install-recommends liblmdb0 libprotobuf-c1 libssl3 libstdc++6 libzstd1 zlib1g \
     && rm -rf /var/lib/apt/lists/* \
