@@ -201,12 +201,19 @@ struct CertificateTests {
         let follower = try #require(before.nodes.first { $0.role == "follower" }?.id)
         let others = (1...3).filter { $0 != follower }
         let leader = try #require(before.leader)
-        try await cluster.require("cert", "revoke", "peer-\(follower).pem")
+        // A revoked member that reads the list first closes its own connections, and leaves none for the leader to end.
+        // So it is paused while the list arrives. The list is made beforehand, because a long pause ends them too.
+        try FileManager.default.copyItem(atPath: cluster.file("crl.pem"), toPath: cluster.file("next-crl.pem"))
+        try await cluster.require("cert", "revoke", "peer-\(follower).pem", "--crl", "next-crl.pem")
+        cluster.programs[follower]?.signal(SIGSTOP)
+        defer { cluster.programs[follower]?.signal(SIGCONT) }
+        try #require(rename(cluster.file("next-crl.pem"), cluster.file("crl.pem")) == 0)
         let removed = ContinuousClock.now
         try await eventually("the leader has ended the revoked node's connections") {
             cluster.log(of: leader).contains("ended a connection of raft://test/peer/\(follower): certificate")
         }
         note("a revoked member", since: removed)
+        cluster.programs[follower]?.signal(SIGCONT)
         // It campaigns now, but the others refuse its connections.
         for id in others {
             try await eventually("node \(id) refuses the revoked node") {
