@@ -171,8 +171,7 @@ final class TLSHandler: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard phase == .handshake || phase == .open else { return }
-        let buffer = unwrapInboundIn(data)
-        buffer.withUnsafeReadableBytes { session.feed($0) }
+        session.feed(unwrapInboundIn(data))
         if phase == .handshake { step(context) } else { readAll(context) }
     }
 
@@ -228,7 +227,7 @@ final class TLSHandler: ChannelDuplexHandler {
 
     private func flushOutput(_ context: ChannelHandlerContext) {
         guard phase != .detached, session.hasOutput else { return }
-        context.writeAndFlush(wrapOutboundOut(session.takeOutput(context.channel.allocator)), promise: nil)
+        context.writeAndFlush(wrapOutboundOut(session.takeOutput()), promise: nil)
     }
 
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
@@ -254,7 +253,7 @@ final class TLSHandler: ChannelDuplexHandler {
                 TLSFailure(
                     reason: "the connection was closed during the TLS handshake", rule: .abandoned, isCutOff: true))
         case .open:
-            fail(context, TLSFailure(reason: "the connection was cut off without a goodbye", isCutOff: true))
+            fail(context, TLSFailure(reason: "the connection was cut off without a TLS close_notify", isCutOff: true))
         case .closed, .detached: break
         }
         context.fireChannelInactive()

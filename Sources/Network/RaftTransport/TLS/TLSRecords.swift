@@ -1,7 +1,7 @@
 internal import COpenSSL
 internal import NIOCore
 
-/// A TLS session that reads from and writes to memory, without a socket (OpenSSL's memory BIOs).
+/// A TLS session that reads from and writes to memory, without a socket.
 /// Subclasses decide whom it accepts.
 ///
 /// Used by one event loop at a time. A server's session may move to another loop after the handshake.
@@ -24,8 +24,7 @@ class TLSRecords: @unchecked Sendable {
     }
 
     let ssl: OpaquePointer
-    private let input: OpaquePointer
-    private let output: OpaquePointer
+    private let buffers = TLSBuffers()
     private let maximumRecordsPerKey: Int
     /// The number of records encrypted with the current key.
     private var recordCount = 0
@@ -36,22 +35,19 @@ class TLSRecords: @unchecked Sendable {
     /// and connections between members last for months.
     static let maximumRecordsPerKey = 1 << 23
     static let maximumRecordBytes = 16_384
+    /// What encryption adds to a record: 22 bytes in TLS 1.3, and 29 in TLS 1.2.
+    private static let recordOverhead = 32
 
     /// - Parameter context: an `SSL_CTX`.
     init?(_ context: OpaquePointer, maximumRecordsPerKey: Int = TLSRecords.maximumRecordsPerKey) {
         self.maximumRecordsPerKey = maximumRecordsPerKey
         guard let ssl = SSL_new(context) else { return nil }
-        guard let input = BIO_new(BIO_s_mem()), let output = BIO_new(BIO_s_mem()) else {
+        guard let bio = buffers.makeBIO() else {
             SSL_free(ssl)
             return nil
         }
         self.ssl = ssl
-        self.input = input
-        self.output = output
-        // An empty BIO means "retry later", not "end of file".
-        BIO_ctrl(input, BIO_C_SET_BUF_MEM_EOF_RETURN, -1, nil)
-        BIO_ctrl(output, BIO_C_SET_BUF_MEM_EOF_RETURN, -1, nil)
-        SSL_set_bio(ssl, input, output)  // takes ownership of both
+        SSL_set_bio(ssl, bio, bio)  // takes ownership
     }
 
     deinit { SSL_free(ssl) }
@@ -59,25 +55,15 @@ class TLSRecords: @unchecked Sendable {
     // MARK: Bytes
 
     /// Adds bytes received from the network.
-    final func feed(_ bytes: UnsafeRawBufferPointer) {
-        guard let start = bytes.baseAddress, !bytes.isEmpty else { return }
-        BIO_write(input, start, Int32(bytes.count))
-    }
+    final func feed(_ bytes: ByteBuffer) { buffers.addInput(bytes) }
 
     /// The number of received bytes that are not decrypted yet.
-    final var pendingInput: Int { Int(BIO_ctrl_pending(input)) }
+    final var pendingInput: Int { buffers.inputCount }
 
-    final var hasOutput: Bool { BIO_ctrl_pending(output) > 0 }
+    final var hasOutput: Bool { buffers.hasOutput }
 
-    /// Moves all bytes to be sent into a buffer.
-    final func takeOutput(_ allocator: ByteBufferAllocator) -> ByteBuffer {
-        let count = Int(BIO_ctrl_pending(output))
-        var buffer = allocator.buffer(capacity: count)
-        buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { room in
-            max(0, Int(BIO_read(output, room.baseAddress, Int32(count))))
-        }
-        return buffer
-    }
+    /// Removes and returns all bytes to be sent.
+    final func takeOutput() -> ByteBuffer { buffers.takeOutput() }
 
     /// Clearing an empty queue of errors costs several times as much as looking at it.
     private func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
@@ -114,7 +100,9 @@ class TLSRecords: @unchecked Sendable {
     final func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard !bytes.isEmpty else { return true }
         clearErrors()
-        recordCount += (bytes.count + Self.maximumRecordBytes - 1) / Self.maximumRecordBytes
+        let count = (bytes.count + Self.maximumRecordBytes - 1) / Self.maximumRecordBytes
+        buffers.reserveOutput(bytes.count + count * Self.recordOverhead)
+        recordCount += count
         if recordCount > maximumRecordsPerKey { updateKey() }
         return SSL_write(ssl, bytes.baseAddress, Int32(bytes.count)) == Int32(bytes.count)
     }

@@ -243,7 +243,7 @@ struct ProtocolAttackTests {
             reasons.append(failure?.message ?? "answered")
         }
         #expect(reasons[0].contains("the other side closed the connection"))
-        #expect(reasons[1].contains("cut off without a goodbye"))
+        #expect(reasons[1].contains("cut off without a TLS close_notify"))
         await lab.stop()
     }
 }

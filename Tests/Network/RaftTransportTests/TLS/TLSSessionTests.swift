@@ -50,14 +50,14 @@ struct TLSSessionTests {
         var (mine, theirs) = (End.open, End.open)
         for _ in 0..<6 {
             if mine == .open { mine = step(client) }
-            let said = Array(client.takeOutput(ByteBufferAllocator()).readableBytesView)
+            let said = Array(client.takeOutput().readableBytesView)
             if !said.isEmpty, theirs == .open {
                 let bytes = change(said)
-                bytes.withUnsafeBytes { server.feed($0) }
+                server.feed(ByteBuffer(bytes: bytes))
                 theirs = step(server)
             }
-            let answer = Array(server.takeOutput(ByteBufferAllocator()).readableBytesView)
-            answer.withUnsafeBytes { client.feed($0) }
+            let answer = Array(server.takeOutput().readableBytesView)
+            client.feed(ByteBuffer(bytes: answer))
         }
         return (mine, theirs)
     }
@@ -129,7 +129,7 @@ struct TLSSessionTests {
             let message = [UInt8](repeating: UInt8(number), count: TLSSession.maximumRecordBytes + 1)
             for (from, to) in [(client, server), (server, client)] {
                 #expect(message.withUnsafeBytes { from.write($0) })
-                Array(from.takeOutput(ByteBufferAllocator()).readableBytesView).withUnsafeBytes { to.feed($0) }
+                to.feed(from.takeOutput())
                 var received = ByteBufferAllocator().buffer(capacity: 2 * message.count)
                 _ = to.read(into: &received)
                 try #require(Array(received.readableBytesView) == message)
@@ -143,7 +143,7 @@ struct TLSSessionTests {
         let (client, server) = (try client(.client, lab.context(.client)), try server())
         let ends = handshake(client, server) { $0 }
         try #require(ends.client == .done && ends.server == .done)
-        func pass() { Array(client.takeOutput(ByteBufferAllocator()).readableBytesView).withUnsafeBytes(server.feed) }
+        func pass() { server.feed(client.takeOutput()) }
         func read() -> (TLSSession.ReadResult, [UInt8]) {
             var bytes = ByteBufferAllocator().buffer(capacity: 100)
             let result = server.read(into: &bytes)
@@ -167,12 +167,12 @@ struct TLSSessionTests {
         var ends = (client: End.open, server: End.open)
         for _ in 0..<6 {
             if ends.client == .open { ends.client = step(client) }
-            for byte in client.takeOutput(ByteBufferAllocator()).readableBytesView {
-                withUnsafeBytes(of: byte) { server.feed($0) }
+            for byte in client.takeOutput().readableBytesView {
+                server.feed(ByteBuffer(integer: byte))
                 if ends.server == .open { ends.server = step(server) }
             }
-            let answer = Array(server.takeOutput(ByteBufferAllocator()).readableBytesView)
-            answer.withUnsafeBytes { client.feed($0) }
+            let answer = Array(server.takeOutput().readableBytesView)
+            client.feed(ByteBuffer(bytes: answer))
         }
         #expect(ends.client == .done && ends.server == .done)
     }

@@ -61,14 +61,14 @@ enum HandshakeTargets {
     }
 
     private static func output(_ session: TLSSession) -> [UInt8] {
-        Array(session.takeOutput(ByteBufferAllocator()).readableBytesView)
+        Array(session.takeOutput().readableBytesView)
     }
 
     /// Passes bytes to a session in chunks. Returns true once the handshake is done, and nil if it has failed.
     private static func feed(_ session: TLSSession, _ bytes: [UInt8], pieces size: Int) -> Bool? {
         var isDone = false
         for start in stride(from: 0, to: bytes.count, by: size) {
-            bytes[start..<min(start + size, bytes.count)].withUnsafeBytes { session.feed($0) }
+            session.feed(ByteBuffer(bytes: bytes[start..<min(start + size, bytes.count)]))
             if isDone { continue }
             switch session.handshake() {
             case .needsInput: break
@@ -115,7 +115,7 @@ enum HandshakeTargets {
                 for position in bytes.indices { bytes[position] ^= changes[sent + position] ?? 0 }
                 sent += bytes.count
                 guard !bytes.isEmpty, let step = feed(server, bytes, pieces: size * 16) else { break }
-                output(server).withUnsafeBytes { client.feed($0) }
+                client.feed(ByteBuffer(bytes: output(server)))
                 if step {
                     isDone = true
                     break flights
