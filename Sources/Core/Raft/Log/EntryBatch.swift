@@ -247,8 +247,14 @@ public struct EntryBatch: Sendable {
     ///   checksum, a known kind and version, an index above 0 that is one above the previous one, and a term that does
     ///   not decrease.
     public init(parsing bytes: [UInt8], group: UInt32 = 0) throws(MalformedRecords) {
+        try self.init(parsing: bytes, from: 0, group: group)
+    }
+
+    /// Like ``init(parsing:group:)``, for the records at the end of a message. The batch keeps the whole message, and
+    /// copies nothing.
+    package init(parsing bytes: [UInt8], from start: Int, group: UInt32 = 0) throws(MalformedRecords) {
         var offsets: [UInt32] = []
-        var offset = 0
+        var offset = start
         var previous: LogID?
         var flags: UInt8 = 0
         var failure: MalformedRecords?
@@ -270,7 +276,7 @@ public struct EntryBatch: Sendable {
                 }
             }
         }
-        if let failure { throw failure }
+        if let failure { throw MalformedRecords(offset: failure.offset - start, reason: failure.reason) }
         guard !offsets.isEmpty else { throw MalformedRecords(offset: 0, reason: "no record") }
         offsets.append(UInt32(offset))
         self.init(

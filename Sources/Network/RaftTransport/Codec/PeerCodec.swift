@@ -186,10 +186,13 @@ package enum PeerCodec {
     }
 
     static func decodeRequest(_ bytes: [UInt8]) throws(RPCStatus) -> PeerRequest {
-        try bytes.withUnsafeBufferPointer(decodeRequest(in:))
+        try bytes.withUnsafeBufferPointer { buffer throws(RPCStatus) in try decodeRequest(in: buffer, array: bytes) }
     }
 
-    package static func decodeRequest(in bytes: UnsafeBufferPointer<UInt8>) throws(RPCStatus) -> PeerRequest {
+    /// - Parameter array: The same bytes, if they have an array of their own. Entries then stay in it without a copy.
+    package static func decodeRequest(
+        in bytes: UnsafeBufferPointer<UInt8>, array: [UInt8]? = nil
+    ) throws(RPCStatus) -> PeerRequest {
         let split = try EntriesField.split(bytes)
         // The budget grows with the message: a snapshot's manifest names every member, so it can be long. It is
         // unpacked only once.
@@ -211,8 +214,12 @@ package enum PeerCodec {
                         isTransfer: body.is_transfer != 0))
             case RAFT__PEER__V1__PEER_REQUEST__BODY_APPEND:
                 guard let body = envelope.pointee.append?.pointee else { throw refuse("no body") }
+                // Fields of a later version must not make a small entry keep a large message in memory.
+                if let array, envelope.pointee.expanded_bytes == 0, split.body.count <= split.entries.count {
+                    return .append(try decodeAppend(body, entries: array, from: array.count - split.entries.count))
+                }
                 let entries = try expanded(split.entries, to: envelope.pointee.expanded_bytes)
-                return .append(try decodeAppend(body, entries: entries))
+                return .append(try decodeAppend(body, entries: entries, from: 0))
             case RAFT__PEER__V1__PEER_REQUEST__BODY_HEARTBEAT:
                 guard let body = envelope.pointee.heartbeat?.pointee else { throw refuse("no body") }
                 var heartbeat = HeartbeatRequest(
@@ -287,12 +294,12 @@ package enum PeerCodec {
     }
 
     /// - Parameter entries: The only copy of them: these bytes go to the log and to disk unchanged.
-    private static func batches(_ entries: [UInt8], after previous: LogID, in term: Term) throws(RPCStatus)
-        -> [EntryBatch]
-    {
-        guard !entries.isEmpty else { return [] }
+    private static func batches(
+        _ entries: [UInt8], from start: Int, after previous: LogID, in term: Term
+    ) throws(RPCStatus) -> [EntryBatch] {
+        guard start < entries.count else { return [] }
         let batch: EntryBatch
-        do throws(MalformedRecords) { batch = try EntryBatch(parsing: entries) } catch {
+        do throws(MalformedRecords) { batch = try EntryBatch(parsing: entries, from: start) } catch {
             throw refuse("append: \(error)")
         }
         guard batch.firstIndex == previous.index.next, batch.first.term >= previous.term, batch.last.term <= term else {
@@ -302,11 +309,11 @@ package enum PeerCodec {
     }
 
     private static func decodeAppend(
-        _ body: Raft__Peer__V1__AppendRequest, entries: [UInt8]
+        _ body: Raft__Peer__V1__AppendRequest, entries: [UInt8], from start: Int
     ) throws(RPCStatus) -> AppendRequest {
         let term = Term(body.term)
         let previous = logID(body.previous_term, body.previous_index)
-        let batches = try batches(entries, after: previous, in: term)
+        let batches = try batches(entries, from: start, after: previous, in: term)
         var request = AppendRequest(
             term: term, leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
             sequence: body.sequence, previous: previous, leaderCommit: LogIndex(body.leader_commit), entries: batches)

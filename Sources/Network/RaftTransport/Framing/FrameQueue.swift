@@ -154,6 +154,8 @@ struct FrameQueue {
         }
         byteCount -= taken
         lastTaken = taken
+        // A buffer that grows with each part would copy the earlier ones.
+        if !ring.isEmpty { result.reserveCapacity(min(taken + byteCount, maximumBytes + FrameHeader.maximumPayload)) }
         // Add at least one part, so that many small messages cannot block a large one forever.
         repeat {
             guard let turn = ring.firstIndex(where: { large[$0]?.first.map { $0.afterSmall <= smallTaken } ?? false })
