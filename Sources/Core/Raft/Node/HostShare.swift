@@ -79,7 +79,7 @@ package final class HostShare: @unchecked Sendable {
     /// Whether an idle leader ends its heartbeats. The transport must then report each silent host, and the end of each link
     /// on which a leader has said so, with ``PeerReceiver/connectionBroke(from:)``.
     let rests: Bool
-    /// Replaces ``LeaderRules/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
+    /// Replaces ``WriteStreak/noticeDelay``. Each of many groups is written to rarely, and would send a heartbeat per write.
     let noticeDelay: Duration
     private let budget: MemoryBudget
     private let conditions: HostConditions

@@ -1,4 +1,5 @@
-/// Lets a busy follower and its Applier wake each other once for many runs. Safe to use on any thread.
+/// Lets a busy node and its Applier wake each other once for many runs. A run with callers is never delayed, so a leader only
+/// hears later that it was applied. Safe to use on any thread.
 ///
 /// Why it is safe: only wake-ups are left out. Each message is in its mailbox at once and in order, so a read finds the
 /// same state as without the delay.
@@ -11,6 +12,8 @@ final class ApplyDelay: Activated {
     private let rules: Locked<ApplyDelayRules>
     private let node: MessageQueue<Message>
     private let applier: MessageQueue<ApplierMessage>
+    /// The state machine's loop, which has to wake up anyway when the timer fires. Replicas share their timers on the host's.
+    private let timerLoop: any Loop
 
     init(_ settings: Configuration, node: MessageQueue<Message>, applier: MessageQueue<ApplierMessage>) {
         let share = settings.environment.share
@@ -18,6 +21,7 @@ final class ApplyDelay: Activated {
         rules = Locked(ApplyDelayRules(length: share?.noticeDelay ?? Self.usualLength, sharesTimers: sharesTimers))
         self.node = node
         self.applier = applier
+        timerLoop = share == nil ? applier.loop : node.loop
     }
 
     func order(_ run: CommittedRun) { post(.apply(run), to: applier) }
@@ -49,7 +53,7 @@ final class ApplyDelay: Activated {
         setTimer(now: now)
     }
 
-    private func setTimer(now: Instant) { node.loop.after(rules.withLock { $0.timerDelay(now: now) }, self) }
+    private func setTimer(now: Instant) { timerLoop.after(rules.withLock { $0.timerDelay(now: now) }, self) }
 
     private func wakeBoth() {
         applier.wake()

@@ -1,4 +1,4 @@
-/// Decides when a follower collects committed runs, instead of waking its state machine for each.
+/// Decides when a node collects committed runs, instead of waking its state machine for each.
 ///
 /// It collects while runs follow each other closely and nobody waits for them. So a run after a quiet moment is never delayed.
 ///

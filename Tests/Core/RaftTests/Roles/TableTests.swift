@@ -271,7 +271,7 @@ struct TableTests {
         .preVote: Array(repeating: Cell(.stay, "reply"), count: 5),
         // No node here knows node 2 as the leader; see FollowerRulesTests for an order that is obeyed.
         .timeoutNow: Array(repeating: drop, count: 5),
-        .appendReply: [drop, drop, drop, Cell(.stay, "apply"), drop],
+        .appendReply: [drop, drop, drop, Cell(.stay, "apply", "heartbeat"), drop],
         .heartbeatReply: Array(repeating: drop, count: 5),  // The leader records it; see LeaderRulesTests.
         .voteReply: [drop, drop, Cell(.become(.leader), "info"), drop, drop],
         .preVoteReply: [drop, Cell(.stay, "write(vote)"), drop, drop, drop],

@@ -128,7 +128,10 @@ extension LeaderRules {
         if rest != nil { delayHeartbeat(state) }
         if !gathered.isEmpty { appendGathered(&state, &effects) }
         guard let configuration = state.membership.current else { return }
-        if let index = Commitment.index(configuration, progress: progress, state) { state.commit(through: index) }
+        if let index = Commitment.index(configuration, progress: progress, state) {
+            state.commit(through: index)
+            streak.noteCommit(now: state.now)
+        }
         state.orderApply(&effects) { proposals.take(through: $0) }
         releaseReads(configuration, &state, &effects)
         if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {

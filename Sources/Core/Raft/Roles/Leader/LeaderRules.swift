@@ -35,8 +35,7 @@ struct LeaderRules: RoleRules {
     var nextAppend: Instant?
     /// When to tell some peer what is committed; see ``tellCommitted(_:_:)``.
     var nextNotice: Instant?
-    /// Under load, the next append comes earlier, so that no heartbeat is sent for this.
-    static let noticeDelay = Duration.milliseconds(1)
+    var streak = WriteStreak()
     /// When to check next for client sessions that have expired.
     private var nextSessionSweep: Instant = .zero
 
@@ -171,6 +170,7 @@ struct LeaderRules: RoleRules {
     }
 
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
+        streak.noteAppend(now: state.now)
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
             first: first, term: state.currentTerm, reservingBytes: gatheredBytes,

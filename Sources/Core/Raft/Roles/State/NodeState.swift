@@ -626,9 +626,9 @@ extension NodeState {
             || !traces.isEmpty || membership.currentID.index > lastApplied
     }
 
-    /// Whether this node follows a leader, and none of its rules waits for the state machine; see ``ApplyDelay``.
+    /// Whether a leader is known, and none of this node's rules waits for the state machine; see ``ApplyDelay``.
     var mayApplyLater: Bool {
-        leader != me && leader != nil && !rulesAwaitEntries
+        leader != nil && !rulesAwaitEntries
             && applyingBytes < min(ApplyDelay.maximumBytes, settings.maximumApplyBytes)
     }
 

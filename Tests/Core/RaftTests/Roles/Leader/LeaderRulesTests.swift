@@ -162,9 +162,8 @@ struct LeaderRulesTests {
         let desk = Self.leader(isSettled: false)
         desk.expect(Self.accepted(2, 2), .stay, [append(2, after: LogID(2, 2), [blank], commit: 0)])
         #expect(desk.summary.commitIndex == 0, "a quorum holds entry 2, of an older term")
-        desk.expect(
-            Self.accepted(2, 3), .stay, [.apply(from: 1, through: 3)]
-        ) {
+        let notice = HeartbeatRequest(term: 3, leader: 1, stream: Self.stream(2), round: 0, commit: 3, leaderCommit: 3)
+        desk.expect(Self.accepted(2, 3), .stay, [.apply(from: 1, through: 3), .heartbeat(2, notice)]) {
             $0.commitIndex = 3
             $0.applyOrdered = 3
         }

@@ -49,7 +49,7 @@ extension LeaderRules {
             }
             let due =
                 progress[at].notice.tellAt ?? planned ?? state.now
-                + (state.settings.environment.share?.noticeDelay ?? Self.noticeDelay)
+                + (state.settings.environment.share?.noticeDelay ?? streak.noticeDelay)
             if due <= state.now {
                 progress[at].notice.tellAt = nil
                 sendHeartbeat(at, state, &effects)

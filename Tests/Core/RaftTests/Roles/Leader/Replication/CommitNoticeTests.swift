@@ -64,6 +64,13 @@ struct CommitNoticeTests {
         #expect(group.countHeartbeats(during: 50) == (waivesFirst ? [0, 1] : [1, 0]))
     }
 
+    @Test("A lone write is announced in the step of its commit")
+    func lone() throws {
+        let group = try Group(isOnHost: false)
+        try group.acknowledge(from: 2, waives: false)
+        #expect(group.countHeartbeats(during: 1) == [1, 0])
+    }
+
     @Test("A withdrawal after the commit is answered at once", arguments: [false, true])
     func withdrawal(isOnHost: Bool) throws {
         let group = try Group(isOnHost: isOnHost)

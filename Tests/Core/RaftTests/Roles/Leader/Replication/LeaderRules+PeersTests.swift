@@ -63,7 +63,7 @@ struct LeaderRulesPeersTests {
         #expect(sent.map(\.previous.index) == [5] && sent.first?.last.index == 6)
     }
 
-    @Test("Peers hear within a millisecond what is committed: from the next append, or else from a heartbeat")
+    @Test("Peers hear of a lone commit at once, and in a streak from the next append or a later heartbeat")
     func notices() {
         let desk = LeaderRulesTests.leader()
         desk.now += .ms(100)
@@ -75,13 +75,20 @@ struct LeaderRulesPeersTests {
         }
         desk.step([.command("a")])
         desk.step([.durable(desk.lastWrite!)])
-        #expect(commits(desk.step([LeaderRulesTests.accepted(2, 4, sequence: 2)]).acts).isEmpty)
+        #expect(commits(desk.step([LeaderRulesTests.accepted(2, 4, sequence: 2)]).acts) == [2: 4])
+        #expect(commits(desk.step([LeaderRulesTests.accepted(3, 4, sequence: 2)]).acts) == [3: 4])
+        #expect(desk.rules.deadline(desk.state) == desk.rules.nextHeartbeat, "a lone write sets no timer")
+
+        desk.now += .ms(1)
+        desk.step([.command("b")])
+        desk.step([.durable(desk.lastWrite!)])
+        #expect(commits(desk.step([LeaderRulesTests.accepted(2, 5, sequence: 3)]).acts).isEmpty)
         #expect(desk.rules.deadline(desk.state) == desk.now + .ms(1))
         desk.now += .ms(1)
-        #expect(commits(desk.step([.tick]).acts) == [2: 4], "node 3 has not accepted the entry")
-        desk.step([LeaderRulesTests.accepted(3, 4, sequence: 2)])
+        #expect(commits(desk.step([.tick]).acts) == [2: 5], "node 3 has not accepted the entry")
+        desk.step([LeaderRulesTests.accepted(3, 5, sequence: 3)])
         #expect(desk.rules.deadline(desk.state) == desk.now + .ms(1))
-        desk.step([.command("b")])
+        desk.step([.command("c")])
         #expect(desk.rules.deadline(desk.state) == desk.rules.nextHeartbeat, "the append has told node 3")
     }
 
