@@ -1003,7 +1003,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[17] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[18] =
 {
   {
     "cluster",
@@ -1186,6 +1186,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "takes_forwarded_batches",
+    16,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__Hello, takes_forwarded_batches),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "is_rejoining",
     65,
     PROTOBUF_C_LABEL_NONE,
@@ -1222,19 +1234,20 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   7,   /* field[7] = history */
   2,   /* field[2] = incarnation */
   8,   /* field[8] = is_history_committed */
-  15,   /* field[15] = is_rejoining */
+  16,   /* field[16] = is_rejoining */
   12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
-  16,   /* field[16] = superseded */
+  17,   /* field[17] = superseded */
   9,   /* field[9] = takes_compressed */
+  15,   /* field[15] = takes_forwarded_batches */
   10,   /* field[10] = version */
 };
 static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 65, 15 },
-  { 125, 16 },
-  { 0, 17 }
+  { 65, 16 },
+  { 125, 17 },
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -1244,7 +1257,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  17,
+  18,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
   3,  raft__peer__v1__hello__number_ranges,
@@ -3180,7 +3193,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__snapshot_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__snapshot_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[12] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[13] =
 {
   {
     "sender",
@@ -3326,9 +3339,22 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "ends",
+    13,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Raft__Peer__V1__ForwardRequest, n_ends),
+    offsetof(Raft__Peer__V1__ForwardRequest, ends),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] = {
   11,   /* field[11] = caller_origin */
+  12,   /* field[12] = ends */
   7,   /* field[7] = has_caller */
   4,   /* field[4] = has_term */
   6,   /* field[6] = has_timeout */
@@ -3344,7 +3370,7 @@ static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] =
 static const ProtobufCIntRange raft__peer__v1__forward_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 12 }
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
 {
@@ -3354,7 +3380,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   "Raft__Peer__V1__ForwardRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardRequest),
-  12,
+  13,
   raft__peer__v1__forward_request__field_descriptors,
   raft__peer__v1__forward_request__field_indices_by_name,
   1,  raft__peer__v1__forward_request__number_ranges,
@@ -3489,7 +3515,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__caller_origin__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[10] =
 {
   {
     "id",
@@ -3599,9 +3625,22 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "ends",
+    13,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT32,
+    offsetof(Raft__Peer__V1__ForwardReply, n_ends),
+    offsetof(Raft__Peer__V1__ForwardReply, ends),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
   2,   /* field[2] = code */
+  9,   /* field[9] = ends */
   0,   /* field[0] = id */
   7,   /* field[7] = is_held */
   8,   /* field[8] = is_quorum_full */
@@ -3615,7 +3654,7 @@ static const ProtobufCIntRange raft__peer__v1__forward_reply__number_ranges[2 + 
 {
   { 1, 0 },
   { 12, 8 },
-  { 0, 9 }
+  { 0, 10 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
 {
@@ -3625,7 +3664,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
   "Raft__Peer__V1__ForwardReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardReply),
-  9,
+  10,
   raft__peer__v1__forward_reply__field_descriptors,
   raft__peer__v1__forward_reply__field_indices_by_name,
   2,  raft__peer__v1__forward_reply__number_ranges,

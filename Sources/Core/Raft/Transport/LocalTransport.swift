@@ -112,7 +112,11 @@ private final class LocalLink: PeerLink, ReplyPath {
         self.observer = Locked(observer)
     }
 
-    func opened(to peer: Hello) { observer.withLock { $0 }?.linkOpened(to: peer) }
+    func opened(to peer: Hello) {
+        var peer = peer
+        peer.takesForwardedBatches = true
+        observer.withLock { $0 }?.linkOpened(to: peer)
+    }
 
     func sever(_ reason: String, isRemoval: Bool = false) {
         let lastObserver = observer.withLock { $0.take() }

@@ -408,6 +408,10 @@ public struct ForwardRequest: Hashable, Sendable {
     /// The span in which the sender forwards the write, if it is traced.
     public var trace: TraceContext?
     public var payload: [UInt8]
+    /// Set if `payload` holds several commands, back to back: where each one ends. Their ids count up from `id`, and they
+    /// may be answered in several replies. Only for a link with ``Hello/takesForwardedBatches``.
+    package var ends: [Int]?
+
     public init(
         sender: NodeID, id: UInt64, kind: Kind, onlyInTerm: Term? = nil, timeout: Duration? = nil,
         caller: ForwardedCaller? = nil, payload: [UInt8]
@@ -429,6 +433,10 @@ public struct ForwardReply: Hashable, Sendable {
     /// The command's output, as encoded by its state machine, or the number of a session. On failure, the error that
     /// the caller would have received from the replying node.
     public var result: Result<[UInt8], RaftError>
+    /// Set if `result` holds the outputs of several commands, back to back: where each one ends. Their ids count up from
+    /// `id`.
+    package var ends: [Int]?
+
     public init(id: UInt64, result: Result<[UInt8], RaftError>) {
         self.id = id
         self.result = result
@@ -479,7 +487,7 @@ public enum PeerReply: Hashable, Sendable {
     indirect case heartbeat(HeartbeatReply)
     case snapshot(SnapshotReply)
     case readIndex(ReadIndexReply)
-    case forward(ForwardReply)
+    indirect case forward(ForwardReply)
 
     /// The sender's term. In a granted pre-vote, the term of the request. 0 for replies without a term.
     public var term: Term {

@@ -163,6 +163,10 @@ public struct Hello: Hashable, Sendable {
     public var isWitness = false
     /// Whether the node has set the data of an earlier incarnation aside, and asks for its place.
     package var isRejoining = false
+    /// Whether the node reads several forwarded commands in one request. The transport sets it when it opens a link,
+    /// because it must carry several replies to such a request.
+    package var takesForwardedBatches = false
+
     public init(
         cluster: String, node: NodeID, incarnation: Incarnation, bootstrap: UInt64?, configuration: LogID,
         history: ClusterHistory? = nil

@@ -104,6 +104,10 @@ struct  Raft__Peer__V1__Hello
    */
   protobuf_c_boolean takes_compressed;
   /*
+   * Whether the node can read a ForwardRequest with `ends`.
+   */
+  protobuf_c_boolean takes_forwarded_batches;
+  /*
    * The newest cluster version that the node can read, and the newest version of the program's commands that it can apply.
    * Earlier releases, which do not say it, can read version 1.
    */
@@ -132,7 +136,7 @@ struct  Raft__Peer__V1__Hello
 };
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, {0,NULL} }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, {0,NULL} }
 
 
 /*
@@ -632,10 +636,16 @@ struct  Raft__Peer__V1__ForwardRequest
    * An encoded CallerOrigin; empty if the caller has no connection, or the sender is older than 0.7.0.
    */
   ProtobufCBinaryData caller_origin;
+  /*
+   * Set if the payload has several commands, one after another: where each one ends. Their ids count up from `id`, and they
+   * may be answered in several replies. Only for a node whose hello has takes_forwarded_batches.
+   */
+  size_t n_ends;
+  uint32_t *ends;
 };
 #define RAFT__PEER__V1__FORWARD_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_request__descriptor) \
-    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL} }
+    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL}, 0,NULL }
 
 
 struct  Raft__Peer__V1__CallerOrigin__Link
@@ -699,10 +709,15 @@ struct  Raft__Peer__V1__ForwardReply
    */
   protobuf_c_boolean is_held;
   protobuf_c_boolean is_quorum_full;
+  /*
+   * Set if `output` has the outputs of several commands, one after another: where each one ends. Their ids count up from `id`.
+   */
+  size_t n_ends;
+  uint32_t *ends;
 };
 #define RAFT__PEER__V1__FORWARD_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_reply__descriptor) \
-    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0 }
+    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
 
 
 typedef enum {

@@ -13,7 +13,7 @@ extension PeerCodec {
     private static let maximumMilliseconds: UInt64 = 366 * 86_400_000
 
     static func encode(_ forward: ForwardRequest, to bytes: inout [UInt8]) {
-        let arena = MessageArena(budget: 4096)
+        let arena = MessageArena(budget: 4096 + 4 * forward.commandCount)
         var body = Raft__Peer__V1__ForwardRequest()
         raft__peer__v1__forward_request__init(&body)
         body.sender = forward.sender.rawValue
@@ -32,6 +32,7 @@ extension PeerCodec {
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
         if let trace = forward.trace { body.trace = arena.string(trace.text) }
+        if let ends = forward.ends { (body.n_ends, body.ends) = (ends.count, arena.list(ends.map { UInt32($0) })) }
         ProtobufCodec.lending(forward.caller?.origin ?? []) { origin in
             body.caller_origin = origin
             pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_FORWARD, entryBytes: forward.payload.count, to: &bytes)
@@ -74,11 +75,23 @@ extension PeerCodec {
                 ? .milliseconds(Int64(min(body.timeout_milliseconds, maximumMilliseconds))) : nil,
             caller: caller, payload: payload)
         request.trace = TraceContext(text: ProtobufCodec.string(body.trace))
+        request.ends = try ends(UnsafeBufferPointer(start: body.ends, count: body.n_ends), of: payload)
+        guard request.ends == nil || kind != .session else { throw refuse("a batch of operations on sessions") }
         return request
     }
 
+    /// Checks that the ends divide the bytes into several parts. Returns nil if there are none.
+    private static func ends(_ field: UnsafeBufferPointer<UInt32>, of bytes: [UInt8]) throws(RPCStatus) -> [Int]? {
+        guard !field.isEmpty else { return nil }
+        let ends = field.map { Int($0) }
+        guard ends.count > 1, ends.last == bytes.count, zip(ends, ends.dropFirst()).allSatisfy(<=) else {
+            throw refuse("\(ends.count) ends that do not divide a forwarded batch of \(bytes.count) bytes")
+        }
+        return ends
+    }
+
     static func encode(_ forward: ForwardReply, to bytes: inout [UInt8]) {
-        let arena = MessageArena(budget: 8192)
+        let arena = MessageArena(budget: 8192 + 4 * forward.commandCount)
         var body = Raft__Peer__V1__ForwardReply()
         raft__peer__v1__forward_reply__init(&body)
         body.id = forward.id
@@ -97,6 +110,7 @@ extension PeerCodec {
             body.leader_id = error.leader?.id.rawValue ?? 0
             body.leader_address = arena.string(error.leader?.address ?? "")
         }
+        if let ends = forward.ends { (body.n_ends, body.ends) = (ends.count, arena.list(ends.map { UInt32($0) })) }
         ProtobufCodec.lending(output) { output in
             body.output = output
             pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_FORWARD, to: &bytes)
@@ -107,7 +121,10 @@ extension PeerCodec {
     static func decode(_ body: Raft__Peer__V1__ForwardReply) throws(RPCStatus) -> ForwardReply {
         let name = ProtobufCodec.string(body.code)
         guard !name.isEmpty else {
-            return ForwardReply(id: body.id, result: .success(ProtobufCodec.bytes(body.output)))
+            let output = ProtobufCodec.bytes(body.output)
+            var reply = ForwardReply(id: body.id, result: .success(output))
+            reply.ends = try ends(UnsafeBufferPointer(start: body.ends, count: body.n_ends), of: output)
+            return reply
         }
         let address = ProtobufCodec.string(body.leader_address)
         guard address.utf8.count <= maximumAddressBytes else {

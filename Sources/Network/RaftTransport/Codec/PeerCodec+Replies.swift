@@ -264,6 +264,7 @@ extension PeerCodec {
         message.configuration_index = hello.configuration.index.rawValue
         message.history = hello.history?.id ?? 0
         message.takes_compressed = Zstandard.shared == nil ? 0 : 1
+        message.takes_forwarded_batches = 1
         message.version = UInt32(hello.versions.cluster.rawValue)
         message.application_version = hello.versions.application
         message.is_witness = hello.isWitness ? 1 : 0
@@ -277,6 +278,14 @@ extension PeerCodec {
     static func takesCompressed(hello bytes: [UInt8]) -> Bool {
         let answer = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
             $0.pointee.takes_compressed != 0
+        }
+        return answer ?? false
+    }
+
+    /// See ``Hello/takesForwardedBatches``. Decoding a hello leaves it false, because other transports use that too.
+    static func takesForwardedBatches(hello bytes: [UInt8]) -> Bool {
+        let answer = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
+            $0.pointee.takes_forwarded_batches != 0
         }
         return answer ?? false
     }

@@ -20,6 +20,7 @@ final class PeerConnection: @unchecked Sendable {
     private let receiver: any PeerReceiver
     private var phase = Phase.dialling
     private var takesCompressed = false
+    private var takesForwardedBatches = false
     private var links: [ObjectIdentifier: TLSPeerLink] = [:]
     /// Calls that wait until the connection is open.
     private var earlyCalls: [Call] = []
@@ -81,9 +82,15 @@ final class PeerConnection: @unchecked Sendable {
         // The members may have changed since the connection was opened, so check again whether the peer is still
         // accepted.
         switch receiver.admit(hello) {
-        case .accepted: link.opened(on: connection, hello, takesCompressed: takesCompressed)
+        case .accepted: open(link, on: connection, hello)
         case .refused(let reason), .removed(let reason): end("node \(peer) at \(address) is refused here: \(reason)")
         }
+    }
+
+    private func open(_ link: TLSPeerLink, on connection: RPCConnection, _ hello: Hello) {
+        var hello = hello
+        hello.takesForwardedBatches = takesForwardedBatches
+        link.opened(on: connection, hello, takesCompressed: takesCompressed)
     }
 
     func remove(_ link: TLSPeerLink) {
@@ -165,6 +172,7 @@ final class PeerConnection: @unchecked Sendable {
                     details: status.details)
             }
             hello = try PeerCodec.decodeHello(bytes)
+            takesForwardedBatches = PeerCodec.takesForwardedBatches(hello: bytes)
             takesCompressed = PeerCodec.takesCompressed(hello: bytes)
             try PeerService.check(hello, against: connection.server)
             switch receiver.admit(hello) {
@@ -176,9 +184,7 @@ final class PeerConnection: @unchecked Sendable {
             return end(error.message, isRemoval: HelloRefusal(decoding: error.details) == .removed)
         }
         phase = .open(connection, hello)
-        for link in sortedLinks {
-            link.opened(on: connection, hello, takesCompressed: takesCompressed)
-        }
+        for link in sortedLinks { open(link, on: connection, hello) }
         let calls = earlyCalls
         earlyCalls = []
         for call in calls { make(call, on: connection) }

@@ -20,11 +20,11 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
             return former.map(\.stream) + (stream.map { [$0] } ?? [])
         }
 
-        mutating func noteForwardReply(on stream: RPCStream) {
+        mutating func noteAnswered(_ count: Int, on stream: RPCStream) {
             if let at = former.firstIndex(where: { $0.stream === stream }) {
-                former[at].forwardCount -= 1
+                former[at].forwardCount -= count
             } else {
-                forwardCount -= 1
+                forwardCount -= count
             }
         }
     }
@@ -63,9 +63,9 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
 
     private func sendNow(_ request: PeerRequest) {
         let stream = state.withLock { state -> RPCStream? in
-            let isForward = if case .forward = request { true } else { false }
-            if isForward { state.forwardCount += 1 }
-            let isKept = isForward || state.early.count < Self.maximumEarly
+            let forwardCount = if case .forward(let write) = request { write.commandCount } else { 0 }
+            state.forwardCount += forwardCount
+            let isKept = forwardCount > 0 || state.early.count < Self.maximumEarly
             if state.stream == nil, !state.isClosed, isKept { state.early.append(request) }
             return state.isClosed ? nil : state.stream
         }
@@ -148,7 +148,7 @@ final class TLSPeerLink: PeerLink, RPCStreamHandler, Sendable {
         do throws(RPCStatus) {
             let reply = try PeerCodec.decodeReply(message)
             let isClosed = state.withLock { state in
-                if case .forward = reply { state.noteForwardReply(on: stream) }
+                if case .forward(let write) = reply { state.noteAnswered(write.commandCount, on: stream) }
                 return state.isClosed
             }
             if !isClosed { observer.linkReceived(reply) }

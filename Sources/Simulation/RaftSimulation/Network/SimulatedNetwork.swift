@@ -407,6 +407,9 @@ final class SimulatedLink: PeerLink, @unchecked Sendable {
 
     func opened(to peer: Hello) {
         isOpen = true
+        var peer = peer
+        // Some links behave like those to an earlier release.
+        peer.takesForwardedBatches = !peer.incarnation.rawValue.isMultiple(of: 4)
         observer?.linkOpened(to: peer)
     }
 

@@ -18,6 +18,44 @@ struct PeerCodecForwardingTests {
         }
     }
 
+    private static func batch(ends: [Int], kind: ForwardRequest.Kind = .command) -> PeerRequest {
+        var request = ForwardRequest(sender: 2, id: 7, kind: kind, payload: [1, 2, 3])
+        request.ends = ends
+        return .forward(request)
+    }
+
+    @Test("The largest batch and its outputs keep their boundaries, also around empty parts")
+    func batches() throws {
+        let ends = Array(repeating: 0, count: 253) + [1, 3, 3]
+        #expect(try PeerCodec.decodeRequest(PeerCodec.encode(Self.batch(ends: ends))) == Self.batch(ends: ends))
+        var reply = ForwardReply(id: 7, result: .success([1, 2, 3]))
+        reply.ends = ends
+        #expect(try across(reply) == reply)
+    }
+
+    @Test("Ends that do not divide the bytes are refused", arguments: [[3], [1, 2], [1, 4], [2, 1, 3], [4, 3]])
+    func wrongEnds(_ ends: [Int]) {
+        #expect(throws: RPCStatus.self) { try PeerCodec.decodeRequest(PeerCodec.encode(Self.batch(ends: ends))) }
+        var reply = ForwardReply(id: 7, result: .success([1, 2, 3]))
+        reply.ends = ends
+        #expect(throws: RPCStatus.self) { try across(reply) }
+    }
+
+    @Test("Operations on sessions are never a batch")
+    func sessionBatch() {
+        let bytes = PeerCodec.encode(Self.batch(ends: [1, 3], kind: .session))
+        #expect(throws: RPCStatus.self) { try PeerCodec.decodeRequest(bytes) }
+    }
+
+    @Test("A hello offers batches, but a program's own transport does not pass the offer on")
+    func offer() throws {
+        let hello = Hello(
+            cluster: "test", node: 2, incarnation: Incarnation(rawValue: 1), bootstrap: nil, configuration: .zero)
+        let bytes = PeerCodec.encode(hello)
+        #expect(PeerCodec.takesForwardedBatches(hello: bytes) && !PeerCodec.takesForwardedBatches(hello: []))
+        #expect(try !PeerCodec.decodeHello(bytes).takesForwardedBatches)
+    }
+
     @Test("Every possible error of a write survives encoding, with its outcome and the leader")
     func errors() throws {
         for code in RaftError.Code.ofWrites {
