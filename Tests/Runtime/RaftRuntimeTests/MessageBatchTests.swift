@@ -223,7 +223,7 @@ struct MessageBatchTests {
             sender: 2, id: 1, kind: .command, onlyInTerm: nil, timeout: nil, caller: nil, payload: payload)
         let writes = ForwardedWrites<HostedApplication<ActorGroup<Inboxes>>>(node.raft.settings, traps: nil)
         do {
-            _ = try writes.proposal(request, from: .voter, admitting: { _ in }, { _ in })
+            try writes.check(request, at: 0, from: .voter) { _ in }
             return nil
         } catch {
             return error

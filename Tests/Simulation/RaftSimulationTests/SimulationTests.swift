@@ -7,17 +7,19 @@ import Testing
 /// Tests/Programs/LongRuns runs random seeds, optimized.
 @Suite("Simulating a cluster in one thread from one seed", .heavy)
 struct SimulationTests {
-    @Test("Batches that are split, repeated and cut by elections apply each command once, with its own reply")
+    @Test(
+        "Batches that are split, repeated, forwarded and cut by elections apply each command once, with its own reply")
     func batches() throws {
-        var (splitCount, repeatedCount, cutCount) = (0, 0, 0)
-        for seed in 0..<40 as Range<UInt64> where min(splitCount, repeatedCount, cutCount) == 0 {
+        var (splitCount, repeatedCount, cutCount, forwardedCutCount) = (0, 0, 0, 0)
+        for seed in 0..<40 as Range<UInt64> where min(splitCount, repeatedCount, cutCount, forwardedCutCount) == 0 {
             let simulation = try Simulation(seed: seed, profile: SimulationProfile(ofBatchRun: seed, nodeCount: 3))
             _ = try simulation.run(events: 4000)
             splitCount += simulation.workload.batches.splitCount
             repeatedCount += simulation.workload.batches.repeatedCount
             cutCount += simulation.workload.batches.cutCount
+            forwardedCutCount += simulation.workload.batches.forwardedCutCount
         }
-        #expect(splitCount > 0 && repeatedCount > 0 && cutCount > 0)
+        #expect(splitCount > 0 && repeatedCount > 0 && cutCount > 0 && forwardedCutCount > 0)
     }
 
     @Test("The same seed gives the same run")

@@ -54,6 +54,8 @@ public struct ProposalOptions: Sendable {
 extension ProposalOptions {
     var isForwarded: Bool { if case .toLeader = forwarding { true } else { false } }
 
-    /// Whether the command can share a proposal with others.
-    var fitsGroup: Bool { session == nil && !isForwarded }
+    /// Whether the output may have to be encoded.
+    var needsReplicatedOutput: Bool { session != nil || isForwarded }
+
+    var entryKind: EntryKind { session == nil ? .command : .sessionCommand }
 }

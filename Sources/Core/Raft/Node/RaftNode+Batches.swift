@@ -32,7 +32,7 @@ extension RaftNode {
     private func layOut(
         _ commands: [EncodedCommand], _ options: ProposalOptions, refusingThrough batch: PendingCall
     ) -> [BatchLayout.Part] {
-        var layout = BatchLayout(limits: groupLimits, isForwarded: options.isForwarded)
+        var layout = BatchLayout(limits: groupLimits(for: options))
         var own = options
         // Checking a version locks the node's status, so each is checked only once.
         var allowedVersion: UInt32 = 0
@@ -63,7 +63,7 @@ extension RaftNode {
     private func forward(_ call: BatchCall<Machine.Output>, _ options: ProposalOptions) -> ForwardCall? {
         guard case .toLeader(let caller) = options.forwarding else { return nil }
         return ForwardCall(caller, deadline: options.timeout.map { loop.now + $0.bounded }) {
-            try call.succeed(forwarded: $0)
+            try call.succeed(forwarded: $0, at: $1)
         }
     }
 }

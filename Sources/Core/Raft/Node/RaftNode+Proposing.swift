@@ -121,14 +121,14 @@ extension RaftNode {
         }
         call.trace = trace(options)
         let proposal = Proposal(
-            kind: options.session == nil ? .command : .sessionCommand, payload: payload, term: options.term, call: call,
+            kind: options.entryKind, payload: payload, term: options.term, call: call,
             forward: options.isForwarded ? forward(call, options) : nil)
         offer(.propose(proposal), call)
         if options.timeout != nil { setDeadline(call, options) }
     }
 
     @inline(never)
-    private func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
+    func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
         guard let replicatedOutputType else { return nil }
         return options.forwarding.forward(
             call, of: replicatedOutputType, deadline: options.timeout.map { loop.now + $0.bounded })
@@ -151,7 +151,7 @@ extension RaftNode {
         if let feature = command.requiredFeature { try handle.admit(feature) }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
-        guard settings.environment.dataForm != nil else {
+        guard commandForm != nil else {
             try append(command, to: &payload)
             return payload
         }
@@ -180,7 +180,7 @@ extension RaftNode {
         if let timeout = options.timeout, timeout <= .zero {
             throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
         }
-        if !options.fitsGroup, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
+        if options.needsReplicatedOutput, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
         if requiredVersion > 0, let refusal = refusal(ofVersion: requiredVersion) { throw refusal }
     }
 
@@ -197,8 +197,8 @@ extension RaftNode {
     /// Runs code that encodes or decodes commands, in the form that every member can read.
     @inline(never)
     package func codingCommands(_ body: () -> Void) {
-        guard let form = settings.environment.dataForm else { return body() }
-        form.using({ [handle, raises = settings.raisesClusterVersion] in handle.versionOfReaders(raises) }, body)
+        guard let commandForm else { return body() }
+        DataForm.$allowsBytes.withValue(commandForm, operation: body)
     }
 
     /// The trace that a command belongs to, if it is sampled.
@@ -213,7 +213,7 @@ extension RaftNode {
 }
 
 extension NodeHandle {
-    fileprivate func versionOfReaders(_ raisesVersion: Bool) -> ClusterVersion {
+    func versionOfReaders(_ raisesVersion: Bool) -> ClusterVersion {
         withStatus { status in
             // A sole member is the only reader, and raises the version before it adds another one.
             raisesVersion && status.configuration?.members.map(\.id) == [status.id] ? .newest : status.clusterVersion

@@ -24,7 +24,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let batchCallType = BatchCall<Machine.Output>.self
     let groupType = TypedGroup<Machine.Output>.self
     let groupCallType = TypedGroup<Machine.Output>.Call.self
-    let groupLimits: CommandGroup.Limits
+    private let ownGroupLimits: CommandGroup.Limits
+    private let forwardedGroupLimits: CommandGroup.Limits
+    /// The forms in which commands may be encoded; nil unless they are `Codable`.
+    let commandForm: DataForm.Permission?
     let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
     let hasTracer: Bool
     let usesFastPath: Bool
@@ -72,7 +75,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         }
         try loops.join()
         settings = configuration
-        groupLimits = CommandGroup.Limits(configuration)
+        ownGroupLimits = CommandGroup.Limits(configuration)
+        forwardedGroupLimits = CommandGroup.Limits(configuration, isForwarded: true)
         hasTracer = configuration.tracer != nil
         usesFastPath = configuration.usesFastPath
         loop = loops.loop
@@ -94,6 +98,9 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             applier: applier, reader: reader, peers: peers, snapshots: snapshots, seed: seed, deadlines: deadlines,
             refusesForwarded: refusesForwarded, logger: logger)
         handle = supervisor.handle
+        commandForm = configuration.environment.dataForm?.permission {
+            [handle, raises = configuration.raisesClusterVersion] in handle.versionOfReaders(raises)
+        }
     }
 
     deinit { mailbox.post(.stop(nil)) }
@@ -118,6 +125,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     func offer(_ message: consuming Message, _ call: PendingCall) {
         let offer = mailbox.offer(message)
         if offer != .accepted { call.fail(error(for: offer)) }
+    }
+
+    func groupLimits(for options: ProposalOptions) -> CommandGroup.Limits {
+        options.isForwarded ? forwardedGroupLimits : ownGroupLimits
     }
 
     /// Not inlined, because it copies the settings.

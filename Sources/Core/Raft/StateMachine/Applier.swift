@@ -85,7 +85,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
 
     private let sessions: AppliedSessions<Machine>
     private nonisolated let publishedSessions: PublishedSessions
-    private nonisolated let forwardedWrites: ForwardedWrites<Machine>
+    nonisolated let forwardedWrites: any ForwardedWritesProtocol
     @exclusivity(unchecked) private var trapped: TrappedEntries
     private let digester: StateDigester
     private let replayChecker: ReplayChecker?
@@ -107,7 +107,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
         publishedSessions = PublishedSessions()
         sessions = AppliedSessions(settings, published: publishedSessions, failedCommand: failedCommand)
-        forwardedWrites = ForwardedWrites(settings, traps: traps)
+        forwardedWrites = ForwardedWrites<Machine>(settings, traps: traps)
         trapped = TrappedEntries(skipped: settings.skippedEntries, passed: passedEntries)
         digester = StateDigester(for: Machine.self, settings, builder: builder)
         replayChecker = ReplayChecker(settings)
@@ -140,13 +140,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     nonisolated func install(_ manifest: SnapshotManifest) { mailbox.post(.install(manifest)) }
     nonisolated func apply(_ run: CommittedRun) {
         if run.calls.isEmpty, let delay { delay.order(run) } else { mailbox.post(.apply(run)) }
-    }
-    nonisolated func proposal(
-        _ request: ForwardRequest, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void,
-        _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
-    ) throws(RaftError) -> Proposal {
-        try forwardedWrites.proposal(request, from: standing, admitting: admit, done)
     }
     nonisolated var sessionOwners: [SessionID: String] { publishedSessions.owners.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { publishedSessions.counts.withLock { $0 } }

@@ -9,15 +9,7 @@ protocol ApplierProtocol: AnyObject, Sendable {
     var delay: ApplyDelay? { get }
     var commitWaiters: CommitWaiters { get }
     func add(to set: inout WorkingSet)
-    /// Turns a write that another member has forwarded into a proposal. `done` is called once, on any thread, with the
-    /// encoded output.
-    ///
-    /// - Throws: ``RaftError/Code/corrupt`` if this state machine could not apply the bytes.
-    func proposal(
-        _ request: ForwardRequest, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void,
-        _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
-    ) throws(RaftError) -> Proposal
+    var forwardedWrites: any ForwardedWritesProtocol { get }
     /// Whether the state machine can make and restore snapshots.
     var makesSnapshots: Bool { get }
     /// Nil if the node makes no snapshots.

@@ -15,6 +15,8 @@ extension Workload {
         var repeatedCount = 0
         /// The node has lost its leadership before all commands were committed.
         var cutCount = 0
+        /// The same for the leader to which the node has forwarded the batch.
+        var forwardedCutCount = 0
     }
 
     func joinBatch(_ command: Command, _ client: SessionClient) {
@@ -57,6 +59,7 @@ extension Workload {
         }
         let timeout: Duration? = draw(3) == 0 ? .nanoseconds(1 + draw(UInt64(profile.patience))) : nil
         let options = ProposalOptions(timeout: timeout, forwarding: forwarding())
+        let isForwarded = options.forwarding != .never && node.withStatus { $0.role != .leader }
         let once = Once()
         node.propose(encoded, options: options) { output in
             var bytes: [UInt8] = []
@@ -77,28 +80,24 @@ extension Workload {
                 checker.fail("I18", "the commands of batch \(number) were applied out of order, at \(indexes)")
             }
             if !outputs.isEmpty { client.hint = target.id }
-            if commands.count > 1, case .never = options.forwarding { count(results, of: commands) }
+            if commands.count > 1 { count(results, of: commands, isForwarded: isForwarded) }
             for (completion, result) in zip(completions, results) { completion(result) }
         }
     }
 
-    private func count(_ results: [Result<SimulatedStore.Output, RaftError>], of commands: [Command]) {
+    private func count(_ results: [Result<SimulatedStore.Output, RaftError>], of commands: [Command], isForwarded: Bool)
+    {
         let errors = results.map { result -> RaftError.Code? in
             if case .failure(let error) = result { error.code } else { nil }
         }
         if errors.contains(nil), errors.contains(where: { $0 != nil }) { batches.splitCount += 1 }
         if zip(commands, errors).contains(where: { $0.output != nil && $1 == nil }) { batches.repeatedCount += 1 }
-        if errors.contains(.outcomeUnknown) { batches.cutCount += 1 }
+        guard errors.contains(.outcomeUnknown) else { return }
+        if isForwarded { batches.forwardedCutCount += 1 } else { batches.cutCount += 1 }
     }
 
     private func result(_ reply: EncodedReply) -> Result<SimulatedStore.Output, RaftError> {
-        let bytes: Result<ArraySlice<UInt8>, RaftError> =
-            switch reply {
-            case .stored(let bytes): .success(bytes)
-            case .unencoded(let encode): encode().map { $0[...] }
-            case .failure(let error): .failure(error)
-            }
-        return bytes.flatMap { bytes in
+        reply.bytes.flatMap { bytes in
             if let output = try? SimulatedStore.Output(decoding: bytes) { return .success(output) }
             checker.fail("I18", "the reply \(Array(bytes)) in a batch is no output")
             return .failure(RaftError(.replyDropped, "the reply cannot be read", outcome: .unknown))

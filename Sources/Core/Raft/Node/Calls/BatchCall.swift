@@ -13,7 +13,7 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     private let encode: RunOutputs<Output>.Encode
     private let replies: Locked<BatchReplies<EncodedReply>>
     private var completion: Completion?
-    /// Not set for a single command, which may be forwarded and then has no entry here.
+    /// Not set for a single command.
     private var firstIndex: LogIndex?
 
     /// - Parameter count: at least 1.
@@ -69,10 +69,12 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
         return max(takenCount, 1)
     }
 
-    /// Takes the leader's reply to a single command that was forwarded.
-    func succeed(forwarded bytes: [UInt8]) throws {
-        guard !succeed(stored: bytes[...], ofEntry: 0), let codec = OutputCodec<Output>.found else { return }
-        _ = succeed(from: [try codec.decode(bytes)], at: 0, ofEntry: 0, maximumCount: 1)
+    /// Takes the leader's output for a command that was forwarded.
+    func succeed(forwarded bytes: ArraySlice<UInt8>, at position: Int) throws {
+        if takesStored { return update { $0.set(.stored(bytes), at: position) } }
+        guard let codec = OutputCodec<Output>.found else { return }
+        let run = RunOutputs([try codec.decode(Array(bytes))], encode: encode)
+        update { $0.set(.unencoded(UnencodedOutput(run: run, position: 0)), at: position) }
     }
 
     override func failed(_ error: RaftError) { update { $0.failMissing(with: error) } }

@@ -25,12 +25,8 @@ struct BatchLayout {
 
     private(set) var parts: [Part] = []
     private let limits: CommandGroup.Limits
-    private let isForwarded: Bool
 
-    init(limits: CommandGroup.Limits, isForwarded: Bool) {
-        self.limits = limits
-        self.isForwarded = isForwarded
-    }
+    init(limits: CommandGroup.Limits) { self.limits = limits }
 
     /// Adds the next command that was not refused.
     mutating func add(_ command: EncodedCommand, at position: Int, trace: TracedCall?) {
@@ -43,8 +39,8 @@ struct BatchLayout {
     }
 
     private func canJoin(_ last: Part, _ next: Part) -> Bool {
-        // Members forward and trace single commands.
-        guard !isForwarded, last.trace == nil, next.trace == nil else { return false }
+        // Members trace single commands.
+        guard last.trace == nil, next.trace == nil else { return false }
         return last.positions.upperBound == next.positions.lowerBound && last.kind == next.kind
             && last.takesStoredReply == next.takesStoredReply
             && limits.allow(count: last.positions.count + 1, payloadBytes: last.payloadBytes + next.payloadBytes)

@@ -38,4 +38,13 @@ package enum EncodedReply: Sendable {
     case unencoded(UnencodedOutput)
     /// Indirect, because an error is several times as large as the other cases.
     indirect case failure(RaftError)
+
+    /// Encodes the output if necessary, which runs the program's code.
+    package var bytes: Result<ArraySlice<UInt8>, RaftError> {
+        switch self {
+        case .stored(let bytes): .success(bytes)
+        case .unencoded(let encode): encode().map { $0[...] }
+        case .failure(let error): .failure(error)
+        }
+    }
 }

@@ -44,6 +44,12 @@ class PendingCall: @unchecked Sendable {
     /// Like ``part(at:)``, for a command that is in the log.
     func part(ofEntry index: LogIndex) -> PendingCall { self }
 
+    /// Ends one command with an error in place of its output. Call it in that command's turn among the outputs.
+    func refuse(at position: Int, _ error: RaftError) { part(at: position).fail(error) }
+
+    /// Like ``refuse(at:_:)``, for a command that is in the log.
+    func refuse(entry index: LogIndex, _ error: RaftError) { part(ofEntry: index).fail(error) }
+
     /// Whether it stands for several commands that can only fail together.
     var failsAsGroup: Bool { false }
 

@@ -19,14 +19,15 @@ struct Proposal: Sendable {
     /// Whether it holds a ``TrapNote``.
     var isNote: Bool { kind == .blank && !payload.isEmpty }
     var entryCount: Int { group?.count ?? ends?.count ?? 1 }
+    var payloadBytes: Int { group?.payloadBytes ?? payload.count }
     /// The size of its entries in the log.
-    var byteCount: Int { (group?.payloadBytes ?? payload.count) + entryCount * EntryFormat.headerSize }
+    var byteCount: Int { payloadBytes + entryCount * EntryFormat.headerSize }
 
     /// The place of a command in `payload`. Not for a group.
-    func range(at position: Int) -> Range<Int> {
-        guard let ends else { return payload.indices }
-        return (position == 0 ? 0 : ends[position - 1])..<ends[position]
-    }
+    func range(at position: Int) -> Range<Int> { ends?.range(at: position) ?? payload.indices }
+
+    /// The commands in the form of `payload` and `ends`, also those of a group.
+    var commands: (payload: [UInt8], ends: [Int]?) { group?.joinedPayloads ?? (payload, ends) }
 
     /// Calls `body` with the payload of each entry.
     @inline(__always)
@@ -34,6 +35,15 @@ struct Proposal: Sendable {
         if let group { return group.forEachPayload(body) }
         payload.withUnsafeBytes { all in
             for position in 0..<entryCount { body(UnsafeRawBufferPointer(rebasing: all[range(at: position)])) }
+        }
+    }
+
+    /// Whether one of its commands, without the header of a session, meets a condition.
+    func containsCommand(where condition: (ArraySlice<UInt8>) -> Bool) -> Bool {
+        let (payload, ends) = commands
+        let headerSize = kind == .sessionCommand ? SessionRequest.headerSize : 0
+        return (0..<entryCount).contains { position in
+            condition(payload[ends?.range(at: position) ?? payload.indices].dropFirst(headerSize))
         }
     }
 

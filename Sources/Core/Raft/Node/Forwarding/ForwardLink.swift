@@ -1,3 +1,5 @@
+internal import DequeModule
+
 /// Forwards callers' writes to one leader, and returns their results. Each call ends with the reply of the leader, at
 /// its deadline, or when the link closes.
 final class ForwardLink: PeerLinkObserver, Sendable {
@@ -10,40 +12,44 @@ final class ForwardLink: PeerLinkObserver, Sendable {
             bytes += other.bytes
         }
     }
-    private struct Waiting: Sendable {
-        let call: PendingCall
-        let forward: ForwardCall
-        let byteCount: Int
-        /// Nil once the command was sent. From then on the leader may have it.
-        var unsent: Proposal?
-
-        init(_ proposal: Proposal, _ forward: ForwardCall) {
-            call = proposal.call
-            byteCount = proposal.payload.count
-            unsent = proposal
-            self.forward = forward
-        }
-    }
     private struct State: Sendable {
         var link: (any PeerLink)?
         var isOpen = false
+        var takesBatches = false
         var isClosed = false
         /// Whether the link closes once all replies have arrived. It then accepts no more commands.
         var isRetired = false
-        var lastID: UInt64 = 0
-        var waiting: [UInt64: Waiting] = [:]
-        /// The commands that arrived before the link was open, in order.
-        var early: [UInt64] = []
+        var nextID: UInt64 = 1
+        /// In the order of their ids. Replies come in nearly the same order, so most are removed at the front.
+        var waiting: Deque<ForwardedProposal> = []
         var load = Load()
         /// The time of the last reply, or of the first command after the link was idle.
         var silentSince = Instant.zero
 
-        mutating func take(_ id: UInt64) -> Waiting? {
-            guard let taken = waiting.removeValue(forKey: id) else { return nil }
-            load.count -= 1
+        /// The place of the proposal that has a command with this id.
+        func place(of id: UInt64) -> Int? {
+            var range = waiting.indices
+            while !range.isEmpty {
+                let middle = range.lowerBound + range.count / 2
+                let ids = waiting[middle].ids
+                if ids.contains(id) { return middle }
+                range = id < ids.lowerBound ? range.lowerBound..<middle : middle + 1..<range.upperBound
+            }
+            return nil
+        }
+
+        mutating func take(at place: Int) -> ForwardedProposal {
+            let taken = waiting.remove(at: place)
+            load.count -= taken.ids.count
             load.bytes -= taken.byteCount
             return taken
         }
+
+        mutating func takeAbandoned(now: Instant) -> [ForwardedProposal] {
+            let places = waiting.indices.filter { waiting[$0].isAbandoned(now: now) }
+            return places.enumerated().map { takenCount, place in take(at: place - takenCount) }
+        }
+
         var isDone: Bool { isRetired && waiting.isEmpty }
     }
     let leader: LeaderHint
@@ -73,63 +79,55 @@ final class ForwardLink: PeerLinkObserver, Sendable {
 
     func forward(_ proposal: Proposal, _ call: ForwardCall) {
         enum Next {
-            case send(any PeerLink, ForwardRequest)
+            case send(any PeerLink, ForwardRequest, asBatch: Bool)
             case wait, refuse
         }
+        let now = loop.now
         let next = state.withLock { state -> Next in
             guard !state.isClosed else { return .refuse }
-            if state.waiting.isEmpty { state.silentSince = loop.now }
-            state.lastID += 1
-            let id = state.lastID
-            state.load.add(Load(count: 1, bytes: proposal.payload.count))
-            state.waiting[id] = Waiting(proposal, call)
-            guard state.isOpen, let link = state.link else {
-                state.early.append(id)
-                return .wait
-            }
-            return prepare(id, &state).map { .send(link, $0) } ?? .wait
+            if state.waiting.isEmpty { state.silentSince = now }
+            let forwarded = ForwardedProposal(proposal, call, firstID: state.nextID, now: now)
+            state.nextID = forwarded.ids.upperBound
+            state.load.add(Load(count: forwarded.ids.count, bytes: forwarded.byteCount))
+            state.waiting.append(forwarded)
+            guard state.isOpen, let link = state.link else { return .wait }
+            guard let request = forwarded.takeRequest(from: settings.id, now: now) else { return .wait }
+            return .send(link, request, asBatch: state.takesBatches)
         }
         switch next {
-        case .send(let link, let request):
-            link.send(.forward(request))
+        case .send(let link, let request, let asBatch): send(request, on: link, asBatch: asBatch)
         case .refuse: proposal.call.fail(unreachable("the link was closed"))
         case .wait: break
         }
     }
 
-    /// Marks a command as sent, and returns the request. Returns nil and forgets the command if its caller no longer
-    /// waits. In that case nothing has happened.
-    private func prepare(_ id: UInt64, _ state: inout State) -> ForwardRequest? {
-        guard let waiting = state.waiting[id], let proposal = waiting.unsent, !waiting.call.isSettled,
-            let kind = proposal.isNote ? .session : ForwardRequest.Kind(proposal.kind)
-        else {
-            _ = state.take(id)
-            return nil
-        }
-        state.waiting[id]?.unsent = nil
-        var request = ForwardRequest(
-            sender: settings.id, id: id, kind: kind, onlyInTerm: proposal.term,
-            timeout: waiting.forward.deadline.map { $0 - loop.now }, caller: waiting.forward.caller,
-            payload: proposal.payload)
-        request.trace = waiting.call.trace?.span
-        return request
+    /// Sends the commands one by one if the leader runs an earlier release, or the transport cannot carry batches.
+    private func send(_ request: ForwardRequest, on link: any PeerLink, asBatch: Bool) {
+        if asBatch { return link.send(.forward(request)) }
+        for position in 0..<request.commandCount { link.send(.forward(request.part(position..<position + 1))) }
     }
 
+    /// Sends the commands that arrived before the link was open, unless their callers no longer wait.
     private func sendEarly() {
-        let (link, requests) = state.withLock { state -> ((any PeerLink)?, [ForwardRequest]) in
-            guard state.isOpen, let link = state.link else { return (nil, []) }
-            defer { state.early = [] }
-            return (link, state.early.compactMap { prepare($0, &state) })
+        guard let link = state.withLock({ $0.isOpen ? $0.link : nil }) else { return }
+        _ = dropSettled()
+        let now = loop.now
+        let (requests, takesBatches) = state.withLock { state in
+            (state.waiting.compactMap { $0.takeRequest(from: settings.id, now: now) }, state.takesBatches)
         }
-        for request in requests { link?.send(.forward(request)) }
+        for request in requests { send(request, on: link, asBatch: takesBatches) }
     }
 
     /// Forgets commands whose callers no longer wait. Returns the remaining load.
     func dropSettled() -> Load {
-        state.withLock { state in
-            for (id, waiting) in state.waiting where waiting.call.isSettled { _ = state.take(id) }
-            return state.load
+        let now = loop.now
+        let (abandoned, load) = state.withLock { ($0.takeAbandoned(now: now), $0.load) }
+        for proposal in abandoned {
+            proposal.settle(
+                leader: leader.id,
+                otherwise: RaftError(.deadlineExceeded, "there was no result within the timeout", outcome: .unknown))
         }
+        return load
     }
 
     /// Closes the link once everything that was sent has been answered.
@@ -155,35 +153,34 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         sendEarly()
     }
 
+    func linkOpened(to peer: Hello) {
+        state.withLock { $0.takesBatches = peer.takesForwardedBatches }
+        linkOpened(peer.incarnation)
+    }
+
     func linkReceived(_ reply: PeerReply) {
         guard case .forward(let reply) = reply else { return }
         let (answered, link) = state.withLock { state in
             state.silentSince = loop.now
-            return (state.take(reply.id), state.isDone ? state.link : nil)
+            var answered: ForwardedProposal?
+            if let place = state.place(of: reply.id) {
+                state.waiting[place].note(reply)
+                if state.waiting[place].isAnswered { answered = state.take(at: place) }
+            }
+            return (answered, state.isDone ? state.link : nil)
         }
-        if let answered { settle(answered, reply.result) }
+        if let answered {
+            if let trace = answered.call.trace { record(trace) }
+            answered.settle(leader: leader.id, otherwise: Self.outcomeLost(at: leader.id, "a reply is missing"))
+        }
         link?.close()
     }
 
-    private func settle(_ answered: Waiting, _ result: Result<[UInt8], RaftError>) {
-        if let trace = answered.call.trace {
-            let now = loop.now
-            settings.tracer?.record(
-                TracedStep(
-                    name: .forward, parent: trace.span, node: settings.id, peer: leader.id, began: trace.since,
-                    ended: now), now: now)
-        }
-        switch result {
-        case .failure(let error): answered.call.fail(error)
-        case .success(let bytes):
-            do { try answered.forward.succeed(bytes) } catch {
-                answered.call.fail(
-                    RaftError(
-                        .outcomeUnknown,
-                        "node \(leader.id) has applied the command, but this node cannot decode the result of \(bytes.count) bytes: \(error)",
-                        outcome: .unknown))
-            }
-        }
+    private func record(_ trace: TracedCall) {
+        let now = loop.now
+        let step = TracedStep(
+            name: .forward, parent: trace.span, node: settings.id, peer: leader.id, began: trace.since, ended: now)
+        settings.tracer?.record(step, now: now)
     }
 
     func linkClosed(_ reason: LinkFailure) { end(reason.reason) }
@@ -192,23 +189,24 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         let ended = state.withLock { state in
             state.isClosed = true
             state.link = nil
-            state.early = []
             state.load = Load()
-            defer { state.waiting = [:] }
-            return state.waiting.sorted { $0.key < $1.key }
+            return exchange(&state.waiting, with: [])
         }
-        for (_, waiting) in ended {
-            guard waiting.unsent == nil else {
-                waiting.call.fail(unreachable(reason))
+        for proposal in ended {
+            guard proposal.isSent else {
+                proposal.call.fail(unreachable(reason))
                 continue
             }
             settings.reached(.forwardOutcomeLost)
-            waiting.call.fail(
-                RaftError(
-                    .outcomeUnknown,
-                    "the command was forwarded to node \(leader.id), but the link closed before the reply: \(reason). The command may be applied, now or later",
-                    outcome: .unknown))
+            proposal.settle(leader: leader.id, otherwise: Self.outcomeLost(at: leader.id, reason))
         }
+    }
+
+    private static func outcomeLost(at leader: NodeID, _ reason: String) -> RaftError {
+        RaftError(
+            .outcomeUnknown,
+            "the command was forwarded to node \(leader), but the link closed before the reply: \(reason). The command may be applied, now or later",
+            outcome: .unknown)
     }
 
     private func unreachable(_ reason: String) -> RaftError {
@@ -219,17 +217,5 @@ final class ForwardLink: PeerLinkObserver, Sendable {
             .notLeader,
             "node \(settings.id) cannot reach the leader, node \(leader.id): \(reason); send the command to it\(leader.clientAddress.map { " at \($0)" } ?? "")",
             leader: leader)
-    }
-}
-
-extension ForwardRequest.Kind {
-    /// Nil for kinds that a node proposes only on its own.
-    init?(_ kind: EntryKind) {
-        switch kind {
-        case .command: self = .command
-        case .sessionCommand: self = .sessionCommand
-        case .session: self = .session
-        case .blank, .configuration: return nil
-        }
     }
 }

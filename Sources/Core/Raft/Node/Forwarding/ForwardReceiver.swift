@@ -7,10 +7,12 @@ internal import Logging
 /// Another member is not trusted in this. It has authenticated the caller, but this node decides what that caller may
 /// do. It also checks that its own state machine can decode the bytes: otherwise every member would have to stop at
 /// them once they are committed.
-struct ForwardReceiver: Sendable {
+final class ForwardReceiver: Sendable {
     let settings: Configuration
     let mailbox: MessageQueue<Message>
-    let applier: any ApplierProtocol
+    private let writes: any ForwardedWritesProtocol
+    /// How many commands may share a proposal.
+    private let limits: CommandGroup.Limits
     let deadlines: Deadlines
     /// Returns the reason why this node refuses writes that a member forwards for a caller, or nil to accept them.
     let refusal: @Sendable (NodeID, ForwardedCaller?) -> String?
@@ -34,7 +36,11 @@ struct ForwardReceiver: Sendable {
     ) {
         self.settings = settings
         self.mailbox = mailbox
-        self.applier = applier
+        writes = applier.forwardedWrites
+        var limits = CommandGroup.Limits(settings)
+        // The leader checks only the size of a command that is alone.
+        limits.bytes = min(limits.bytes, settings.maximumCommandBytes)
+        self.limits = limits
         self.deadlines = deadlines
         self.refusal = refusal
         self.logger = logger
@@ -59,48 +65,90 @@ struct ForwardReceiver: Sendable {
         "refused a write that node \(request.sender) forwarded for \(request.caller?.description ?? "its program"): \(reason)"
     }
 
+    /// Proposes the commands of a request together, as far as this node's limits allow. One that is refused gets its reply
+    /// at once, and does not affect the others.
     func receive(
         _ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath,
         admitting admit: (CommandFeature) throws(RaftError) -> Void
     ) {
-        let (id, sender, caller) = (request.id, request.sender, request.caller)
-        @Sendable func answer(_ result: Result<[UInt8], RaftError>) {
-            switch result {
-            case .success: settings.reached(.forwardedWriteApplied)
-            case .failure(let error): if error.code == .notLeader { settings.reached(.forwardedToOldLeader) }
+        var accepted = 0..<0
+        var acceptedBytes = 0
+        func proposeAccepted(continuingAt next: Int) {
+            if !accepted.isEmpty { propose(request.part(accepted), reply: path) }
+            accepted = next..<next
+            acceptedBytes = 0
+        }
+        for position in 0..<request.commandCount {
+            if let error = refusal(of: request, at: position, from: standing, admitting: admit) {
+                proposeAccepted(continuingAt: position + 1)
+                send(ForwardReply(id: request.id &+ UInt64(position), result: .failure(error)), on: path)
+                continue
             }
-            path.send(.forward(ForwardReply(id: id, result: result)))
+            let byteCount = request.range(at: position).count
+            if !limits.allow(count: accepted.count + 1, payloadBytes: acceptedBytes + byteCount) {
+                proposeAccepted(continuingAt: position)
+            }
+            accepted = accepted.lowerBound..<position + 1
+            acceptedBytes += byteCount
         }
-        func refuse(_ code: RaftError.Code, _ message: String) { answer(.failure(RaftError(code, message))) }
+        proposeAccepted(continuingAt: request.commandCount)
+    }
 
-        if let reason = standing.refusal(of: sender, forAdministrator: false) {
+    private func refusal(
+        of request: ForwardRequest, at position: Int, from standing: PeerStanding,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void
+    ) -> RaftError? {
+        if let reason = standing.refusal(of: request.sender, forAdministrator: false) {
             // The caller is not at fault, and can ask another node.
-            return refuse(.notLeader, reason)
+            return RaftError(.notLeader, reason)
         }
-        if let reason = refusal(sender, caller) {
+        if let reason = refusal(request.sender, request.caller) {
             let text = Self.text(refusing: request, reason)
             if Self.isNew(text, in: refused) { note(Diagnostic(weight: .warning, text: text)) }
-            return refuse(.notAuthorized, reason)
+            return RaftError(.notAuthorized, reason)
         }
         if let timeout = request.timeout, timeout <= .zero {
-            return refuse(.deadlineExceeded, "the timeout expired before the command reached node \(settings.id)")
+            return RaftError(.deadlineExceeded, "the timeout expired before the command reached node \(settings.id)")
         }
+        do throws(RaftError) {
+            try writes.check(request, at: position, from: standing, admitting: admit)
+            return nil
+        } catch {
+            return refusal(of: request, after: error)
+        }
+    }
+
+    /// Logs an error that points to a fault of the sender, and returns the error for the caller.
+    private func refusal(of request: ForwardRequest, after error: RaftError) -> RaftError {
+        if error.isHeld || [.invalidConfiguration, .unsupportedByMembers].contains(error.code) { return error }
+        note(Diagnostic(weight: .warning, text: Self.text(refusing: request, error.message)))
+        return RaftError(error.code == .notAuthorized ? .notAuthorized : .corrupt, error.message)
+    }
+
+    private func propose(_ request: ForwardRequest, reply path: any ReplyPath) {
         let proposal: Proposal
         do throws(RaftError) {
-            proposal = try applier.proposal(request, from: standing, admitting: admit, answer)
-        } catch let error where error.isHeld || [.invalidConfiguration, .unsupportedByMembers].contains(error.code) {
-            return answer(.failure(error))
+            proposal = try writes.proposal(request) { [self] in send($0, on: path) }
         } catch {
-            note(Diagnostic(weight: .warning, text: Self.text(refusing: request, error.message)))
-            return refuse(error.code == .notAuthorized ? .notAuthorized : .corrupt, error.message)
+            let results = repeatElement(refusal(of: request, after: error), count: request.commandCount)
+            for reply in ForwardReply.replies(from: request.id, results.map { .failure($0) }) { send(reply, on: path) }
+            return
         }
         if let span = request.trace, span.isSampled, settings.tracer != nil {
             proposal.call.trace = TracedCall(span, since: deadlines.loop.now)
         }
-        log(sender, caller)
-        let offer = mailbox.offer(.propose(proposal))
-        if offer != .accepted { proposal.call.fail(offer.error(settings)) }
+        log(request.sender, request.caller)
+        let (count, offer) = mailbox.offer(all: [.propose(proposal)]) { $0.callCount }
+        if count == 0 { proposal.call.fail(offer.error(settings)) }
         deadlines.add(proposal.call, within: request.timeout, "there was no result", outcome: .unknown)
+    }
+
+    private func send(_ reply: ForwardReply, on path: any ReplyPath) {
+        switch reply.result {
+        case .success: settings.reached(.forwardedWriteApplied)
+        case .failure(let error): if error.code == .notLeader { settings.reached(.forwardedToOldLeader) }
+        }
+        path.send(.forward(reply))
     }
 }
 

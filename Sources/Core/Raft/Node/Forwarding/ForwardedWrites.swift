@@ -1,77 +1,109 @@
+/// ``ForwardedWrites`` for the core, which does not know the type of the state machine.
+protocol ForwardedWritesProtocol: Sendable {
+    typealias Completion = @Sendable (ForwardReply) -> Void
+
+    /// Throws if a command of the request is held after a trap, cannot be read by every member, or is not allowed for its
+    /// sender. The code is ``RaftError/Code/corrupt`` if this state machine could not apply the bytes.
+    func check(
+        _ request: ForwardRequest, at position: Int, from standing: PeerStanding,
+        admitting admit: (CommandFeature) throws(RaftError) -> Void
+    ) throws(RaftError)
+
+    /// Turns a request whose commands are all checked into a proposal.
+    ///
+    /// - Parameter done: Called on any thread, until each command has been in one reply.
+    func proposal(_ request: ForwardRequest, _ done: @escaping Completion) throws(RaftError) -> Proposal
+}
+
 /// Turns the writes that other members forward into proposals of this leader.
 ///
 /// Each write is first decoded in the same way as when it is applied, because bytes that cannot be decoded must never enter
 /// the log. That needs the state machine's types but not its state, so it runs on the thread that has received the write.
-final class ForwardedWrites<Machine: StateMachine>: Sendable {
-    typealias Completion = @Sendable (Result<[UInt8], RaftError>) -> Void
-
-    /// A little less than 4 MiB, so that the reply fits into a message between members.
-    private static var maximumOutputBytes: Int { 31 << 17 }
-
+final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
     private let codec = OutputCodec<Machine.Output>.found
     private let traps: ReplicaTraps?
     private let check: ForwardCheck<Machine.Command>?
-    private let dataForm: DataForm?
+    /// In this form, the leader learns whether a command needs the next version. Its sender has checked the current one.
+    private let commandForm: DataForm.Permission?
     private let sessionLimits: SessionLimits
 
     init(_ settings: Configuration, traps: ReplicaTraps?) {
         self.traps = traps
         check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>
-        dataForm = settings.environment.dataForm
+        commandForm = settings.environment.dataForm?.permission { .newest }
         sessionLimits = SessionLimits(settings)
     }
 
-    /// See ``ApplierProtocol/proposal(_:from:admitting:_:)``.
-    func proposal(
-        _ request: ForwardRequest, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void, _ done: @escaping Completion
-    ) throws(RaftError) -> Proposal {
-        let payload = request.payload
-        do {
-            switch request.kind {
-            case .command:
-                try validate(payload[...], of: request, from: standing, admitting: admit)
-                return Proposal(kind: .command, payload: payload, term: request.onlyInTerm, call: try commandCall(done))
-            case .sessionCommand:
-                _ = try SessionRequest(decoding: payload[...])
-                try validate(payload[SessionRequest.headerSize...], of: request, from: standing, admitting: admit)
-                return Proposal(
-                    kind: .sessionCommand, payload: payload, term: request.onlyInTerm, call: try commandCall(done))
-            case .session where TrapNote(payload[...]) != nil:
-                return Proposal(kind: .blank, payload: payload, call: PendingBarrier { done($0.map { _ in [] }) })
-            case .session:
-                let order = try accepted(SessionOperation(decoding: payload[...]))
-                let call = PendingSessionCall { result in done(result.map(Self.encoded)) }
-                return Proposal(kind: .session, payload: order.encoded, term: request.onlyInTerm, call: call)
-            }
-        } catch {
-            throw RaftError(error, or: .corrupt, "\(payload.count) bytes are not a command of \(Machine.self): ")
-        }
-    }
-
-    /// Throws if a command is held after a trap, cannot be read by every member, or is not allowed for its sender.
-    private func validate(
-        _ bytes: ArraySlice<UInt8>, of request: ForwardRequest, from standing: PeerStanding,
+    func check(
+        _ request: ForwardRequest, at position: Int, from standing: PeerStanding,
         admitting admit: (CommandFeature) throws(RaftError) -> Void
-    ) throws {
-        if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
-        func decode() throws {
-            let command = try Machine.Command(decoding: bytes)
-            if let feature = command.requiredFeature { try admit(feature) }
-            if let reason = try check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
+    ) throws(RaftError) {
+        // An operation on a session is decoded for its proposal.
+        guard request.kind != .session else { return }
+        let payload = request.payload[request.range(at: position)]
+        do {
+            var bytes = payload
+            if request.kind == .sessionCommand {
+                _ = try SessionRequest(decoding: payload)
+                bytes = payload.dropFirst(SessionRequest.headerSize)
+            }
+            if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
+            func decode() throws {
+                let command = try Machine.Command(decoding: bytes)
+                if let feature = command.requiredFeature { try admit(feature) }
+                guard let reason = try check?.refusal(command, request, standing) else { return }
+                throw RaftError(.notAuthorized, reason)
+            }
+            guard let commandForm else { return try decode() }
+            try DataForm.$allowsBytes.withValue(commandForm, operation: decode)
+        } catch {
+            throw Self.refusal(error, byteCount: payload.count)
         }
-        guard let dataForm else { return try decode() }
-        // In this form, the leader learns whether the command needs the next version. Its sender has checked the current one.
-        try dataForm.using({ .newest }, decode)
     }
 
-    private func commandCall(_ done: @escaping Completion) throws(RaftError) -> PendingCall {
+    private static func refusal(_ error: any Error, byteCount: Int) -> RaftError {
+        RaftError(error, or: .corrupt, "\(byteCount) bytes are not a command of \(Machine.self): ")
+    }
+
+    func proposal(_ request: ForwardRequest, _ done: @escaping Completion) throws(RaftError) -> Proposal {
+        let id = request.id
+        let payload = request.payload
+        switch request.kind {
+        case .command, .sessionCommand:
+            return Proposal(
+                kind: request.kind == .command ? .command : .sessionCommand, payload: payload, term: request.onlyInTerm,
+                call: try commandCall(request, done), ends: request.ends)
+        case .session where TrapNote(payload[...]) != nil:
+            let call = PendingBarrier { done(ForwardReply(id: id, result: $0.map { _ in [] })) }
+            return Proposal(kind: .blank, payload: payload, call: call)
+        case .session:
+            let order: SessionOperation
+            do { order = try accepted(SessionOperation(decoding: payload[...])) } catch {
+                throw Self.refusal(error, byteCount: payload.count)
+            }
+            let call = PendingSessionCall { done(ForwardReply(id: id, result: $0.map(Self.encoded))) }
+            return Proposal(kind: .session, payload: order.encoded, term: request.onlyInTerm, call: call)
+        }
+    }
+
+    private func commandCall(_ request: ForwardRequest, _ done: @escaping Completion) throws(RaftError) -> PendingCall {
         guard let codec else {
             throw RaftError(
                 .corrupt,
                 "\(Machine.Output.self) does not conform to ReplicatedOutput and cannot be sent to another member")
         }
-        return PendingOutput<Machine.Output> { result in done(result.flatMap { Self.reply(with: $0, codec) }) }
+        let id = request.id
+        guard let count = request.ends?.count else {
+            return PendingOutput<Machine.Output> { result in
+                done(ForwardReply(id: id, result: result.map(codec.encode).flatMap(sendable)))
+            }
+        }
+        return BatchCall<Machine.Output>(count: count, takesStored: true) { output in
+            .success(codec.encode(output))
+        } completion: { replies in
+            let results = replies.lazy.map { $0.bytes.flatMap(sendable) }
+            for reply in ForwardReply.replies(from: id, results) { done(reply) }
+        }
     }
 
     private static func encoded(_ session: SessionID) -> [UInt8] {
@@ -92,18 +124,14 @@ final class ForwardedWrites<Machine: StateMachine>: Sendable {
         case .expire: throw RaftError(.corrupt, "only the leader may end a silent session")
         }
     }
+}
 
-    private static func reply(
-        with output: Machine.Output, _ codec: OutputCodec<Machine.Output>
-    ) -> Result<[UInt8], RaftError> {
-        let bytes = codec.encode(output)
-        guard bytes.count <= maximumOutputBytes else {
-            return .failure(
-                RaftError(
-                    .replyDropped,
-                    "the command was applied, but its result of \(bytes.count) bytes is too large for a message between members; send such commands to the leader directly",
-                    outcome: .unknown))
-        }
-        return .success(bytes)
-    }
+/// Refuses an output that does not fit into a message between members.
+private func sendable<Bytes: Collection<UInt8>>(_ output: Bytes) -> Result<Bytes, RaftError> {
+    guard output.count > ForwardReply.maximumOutputBytes else { return .success(output) }
+    return .failure(
+        RaftError(
+            .replyDropped,
+            "the command was applied, but its result of \(output.count) bytes is too large for a message between members; send such commands to the leader directly",
+            outcome: .unknown))
 }

@@ -53,8 +53,8 @@ actor Forwarder {
     }
 
     private func isAbove(_ load: ForwardLink.Load, _ proposal: Proposal) -> Bool {
-        load.count >= settings.maximumForwardedCalls
-            || (load.count > 0 && load.bytes + proposal.payload.count > settings.maximumForwardedBytes)
+        load.count + proposal.entryCount > settings.maximumForwardedCalls
+            || (load.count > 0 && load.bytes + proposal.payloadBytes > settings.maximumForwardedBytes)
     }
 
     private func link(to leader: LeaderHint, at address: String) -> ForwardLink {

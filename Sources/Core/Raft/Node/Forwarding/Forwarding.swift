@@ -57,13 +57,16 @@ extension String {
 
 /// What a node needs to forward a write and to return the result to the caller.
 final class ForwardCall: Sendable {
+    typealias Succeed = @Sendable (_ output: ArraySlice<UInt8>, _ position: Int) throws -> Void
+
     let caller: ForwardedCaller?
     /// When the caller stops waiting; nil if there is no deadline.
     let deadline: Instant?
-    /// Passes the leader's result to the caller. Throws if the bytes are not a valid result.
-    let succeed: @Sendable ([UInt8]) throws -> Void
+    /// Passes the leader's output for the command at a position to its caller. Throws if the bytes are not a valid output.
+    /// The commands of a proposal are answered in their order.
+    let succeed: Succeed
 
-    init(_ caller: ForwardedCaller?, deadline: Instant?, succeed: @escaping @Sendable ([UInt8]) throws -> Void) {
+    init(_ caller: ForwardedCaller?, deadline: Instant?, succeed: @escaping Succeed) {
         self.caller = caller
         self.deadline = deadline
         self.succeed = succeed
@@ -71,17 +74,26 @@ final class ForwardCall: Sendable {
 }
 
 extension Forwarding {
+    /// Whether commands with these two settings can be forwarded in one request.
+    func isSame(as other: Forwarding) -> Bool {
+        switch (self, other) {
+        case (.never, .never), (.toLeader(nil), .toLeader(nil)): true
+        case (.toLeader(let caller?), .toLeader(let other?)): caller == other && caller.origin == other.origin
+        default: false
+        }
+    }
+
     /// What is needed to forward a pending call with this type of output; nil if it must not be forwarded.
     func forward<Output: ReplicatedOutput>(_ call: PendingCall, of _: Output.Type, deadline: Instant?) -> ForwardCall? {
         guard case .toLeader(let caller) = self else { return nil }
-        let call = unsafeDowncast(call, to: PendingOutput<Output>.self)
-        return ForwardCall(caller, deadline: deadline) { call.succeed(try Output(decoding: $0[...])) }
+        let call = unsafeDowncast(call, to: TypedCall<Output>.self)
+        return ForwardCall(caller, deadline: deadline) { bytes, _ in call.succeed(try Output(decoding: bytes)) }
     }
 
     func forward(_ call: PendingSessionCall, deadline: Instant?) -> ForwardCall? {
         guard case .toLeader(let caller) = self else { return nil }
-        return ForwardCall(caller, deadline: deadline) {
-            call.succeed(SessionID(try UInt64(decoding: $0[...])))
+        return ForwardCall(caller, deadline: deadline) { bytes, _ in
+            call.succeed(SessionID(try UInt64(decoding: bytes)))
         }
     }
 }

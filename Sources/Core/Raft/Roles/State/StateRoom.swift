@@ -60,14 +60,8 @@ extension NodeState {
     func admitsWhenFull(_ proposal: Proposal) -> Bool {
         guard let freesSpace = settings.environment.freesSpace, room.ofState == nil, oldestWriteAge <= usualLongestWrite
         else { return false }
-        if let group = proposal.group {
-            var isAdmitted = true
-            group.forEachPayload { isAdmitted = isAdmitted && freesSpace(Array($0)[...]) }
-            return isAdmitted
-        }
         return switch proposal.kind {
-        case .command: freesSpace(proposal.payload[...])
-        case .sessionCommand: freesSpace(proposal.payload.dropFirst(SessionRequest.headerSize))
+        case .command, .sessionCommand: !proposal.containsCommand { !freesSpace($0) }
         case .session: true
         case .blank, .configuration: false
         }
@@ -76,14 +70,8 @@ extension NodeState {
     /// Whether ``admitsWhenFull(_:)`` may change its answer although nobody frees space, as it does just after a start.
     func mayAdmitSoonWhenFull(_ proposal: Proposal) -> Bool {
         guard let mayFreeSpace = settings.environment.mayFreeSpace else { return false }
-        if let group = proposal.group {
-            var hasRemoval = false
-            group.forEachPayload { hasRemoval = hasRemoval || mayFreeSpace(Array($0)[...]) }
-            return hasRemoval
-        }
         return switch proposal.kind {
-        case .command: mayFreeSpace(proposal.payload[...])
-        case .sessionCommand: mayFreeSpace(proposal.payload.dropFirst(SessionRequest.headerSize))
+        case .command, .sessionCommand: proposal.containsCommand(where: mayFreeSpace)
         case .session: room.ofState == nil && oldestWriteAge <= timing.electionTimeout.upperBound
         case .blank, .configuration: false
         }

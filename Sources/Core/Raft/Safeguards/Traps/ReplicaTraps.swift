@@ -334,7 +334,7 @@ package final class ReplicaTraps: @unchecked Sendable {
             // A leader of 0.4.0 cannot read it, and logs each attempt.
             if case .failure(let error) = result { done(error.code == .corrupt) } else { done(true) }
         }
-        let forward = ForwardCall(nil, deadline: nil) { _ in call.succeed(0) }
+        let forward = ForwardCall(nil, deadline: nil) { _, _ in call.succeed(0) }
         if node.offer(.propose(Proposal(kind: .blank, payload: note.encoded, call: call, forward: forward)))
             != .accepted
         {

@@ -7,7 +7,7 @@ import Testing
 struct CommandGroupTests {
     /// A group with a call for each text, and a command for each of its letters.
     private struct Stage {
-        let group = TypedGroup<Int>(term: nil, queue: nil)
+        let group = TypedGroup<Int>(ProposalOptions(), queue: nil)
         let pending: TypedGroup<Int>.Call
         var calls: [GroupedCall] = []
 
@@ -15,7 +15,7 @@ struct CommandGroupTests {
             pending = .init(group)
             for text in texts {
                 calls.append(GroupedCall(count: text.count, queue: nil))
-                group.add(Array(text.utf8), splits: Array(1..<text.count), for: calls[calls.count - 1])
+                group.add(Array(text.utf8), splits: Array(1..<text.count), for: calls[calls.count - 1], timeout: nil)
             }
         }
 

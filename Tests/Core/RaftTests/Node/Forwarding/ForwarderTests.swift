@@ -21,8 +21,8 @@ final class ForwardStage {
         caller: ForwardedCaller? = nil
     ) -> Write {
         let write = Write()
-        let call = ForwardCall(caller, deadline: deadline.map { loop.now + $0 }) { [call = write.call] bytes in
-            call.succeed(try UInt64(decoding: bytes[...]))
+        let call = ForwardCall(caller, deadline: deadline.map { loop.now + $0 }) { [call = write.call] bytes, _ in
+            call.succeed(try UInt64(decoding: bytes))
         }
         let proposal = Proposal(
             kind: kind, payload: Array(repeating: 7, count: bytes), term: 4, call: write.call, forward: call)

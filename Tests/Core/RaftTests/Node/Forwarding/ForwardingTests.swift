@@ -156,7 +156,7 @@ struct ForwardingTests {
             .propose(
                 Proposal(
                     payload: [1], call: PendingCall(),
-                    forward: mayForward ? ForwardCall(app, deadline: nil) { _ in } : nil))
+                    forward: mayForward ? ForwardCall(app, deadline: nil) { _, _ in } : nil))
         }
         let follower = Desk(FollowerRules(), log: [1], leader: 3)
         #expect(follower.step([proposal(true)]).acts == [.forward(3)])

@@ -5,22 +5,26 @@ internal import Synchronization
 /// Each object that a caller's thread and the node's thread both use has to move between their processors' caches,
 /// which costs more than the work on it. With a group, the node uses no object of a single caller.
 ///
-/// Commands join while the group is the last message in the mailbox. Their outputs arrive in order. An error ends all
-/// commands that have no output yet.
+/// Commands join while the group is the last message in the mailbox. Their answers arrive in order: from the Applier, or from
+/// the leader if the group was forwarded. An answer is an output, or the refusal of that command alone. An error of the group
+/// ends all commands that have no answer yet.
 class CommandGroup: @unchecked Sendable {
     // @unchecked: commands are added under the mailbox's lock, and read after the group has left the mailbox. `error` is
-    // written once, before `progress` says so.
+    // written once, before `progress` says so, and `refusals` is set before `hasRefusals` says so.
 
     /// How large a group may become. A single command may be larger.
     struct Limits: Sendable {
         var count: Int
         var bytes: Int
 
-        init(_ settings: borrowing Configuration) {
+        init(_ settings: borrowing Configuration, isForwarded: Bool = false) {
             // The mailbox and the leader accept or refuse a group as a whole, so it must be small beside their limits.
             // A skipped entry fails its call, which would be the whole group.
             count = settings.skippedEntries.isEmpty ? max(1, min(256, settings.maximumWaitingCalls / 16)) : 1
             bytes = min(64 << 10, settings.maximumUncommittedBytes / 16)
+            guard isForwarded else { return }
+            count = max(1, min(count, settings.maximumForwardedCalls / 16))
+            bytes = min(bytes, settings.maximumForwardedBytes / 16)
         }
 
         func allow(count: Int, payloadBytes: Int) -> Bool {
@@ -37,7 +41,11 @@ class CommandGroup: @unchecked Sendable {
 
     private static let failed = 1 << 32
 
-    let term: Term?
+    private let kind: EntryKind
+    private let term: Term?
+    private let forwarding: Forwarding
+    /// The longest timeout of its commands; nil if one of them has none.
+    private(set) var timeout: Duration?
     /// Continues the tasks; nil if they wait on continuations.
     let queue: Unmanaged<AnsweredTasks>?
     /// The payloads, back to back.
@@ -46,9 +54,15 @@ class CommandGroup: @unchecked Sendable {
     /// The number of commands with an output, plus ``failed`` once the others have failed.
     private let progress = Atomic(0)
     private var failure: RaftError?
+    private var refusals: Locked<[Int: RaftError]>?
+    private let hasRefusals = Atomic(false)
 
-    required init(term: Term?, queue: Unmanaged<AnsweredTasks>?) {
-        self.term = term
+    /// - Parameter options: those of the first command.
+    required init(_ options: ProposalOptions, queue: Unmanaged<AnsweredTasks>?) {
+        kind = options.entryKind
+        term = options.term
+        forwarding = options.forwarding
+        timeout = options.timeout
         self.queue = queue
         commands.reserveCapacity(32)
     }
@@ -56,10 +70,17 @@ class CommandGroup: @unchecked Sendable {
     final var count: Int { commands.count }
     final var payloadBytes: Int { payloads.count }
 
+    /// Whether the node would treat a command with these options like those of the group.
+    final func matches(_ options: ProposalOptions, queue: Unmanaged<AnsweredTasks>?) -> Bool {
+        self.queue?.toOpaque() == queue?.toOpaque() && kind == options.entryKind && term == options.term
+            && forwarding.isSame(as: options.forwarding)
+    }
+
     /// Adds the commands of one call.
     ///
     /// - Parameter splits: Where each payload but the last one ends.
-    final func add(_ more: [UInt8], splits: some Sequence<Int>, for call: GroupedCall) {
+    final func add(_ more: [UInt8], splits: some Sequence<Int>, for call: GroupedCall, timeout: Duration?) {
+        if let longest = self.timeout, timeout != longest { self.timeout = timeout.map { max($0, longest) } }
         call.group = self
         call.position = count
         let start = payloads.count
@@ -68,6 +89,9 @@ class CommandGroup: @unchecked Sendable {
         if more.isEmpty { return }
         if start == 0 { payloads = more } else { payloads.append(contentsOf: more) }
     }
+
+    /// The commands as in ``Proposal/payload`` and ``Proposal/ends``.
+    final var joinedPayloads: (payload: [UInt8], ends: [Int]?) { (payloads, count > 1 ? commands.map(\.end) : nil) }
 
     final func forEachPayload(_ body: (UnsafeRawBufferPointer) -> Void) {
         payloads.withUnsafeBytes { all in
@@ -81,11 +105,25 @@ class CommandGroup: @unchecked Sendable {
 
     // MARK: Answers
 
-    /// The number of commands whose outputs may be read.
+    /// The number of commands whose answers may be read.
     final var answeredCount: Int { progress.load(ordering: .acquiring) & (Self.failed - 1) }
 
     /// The answer to the commands from ``answeredCount`` on, if they have failed.
     final var error: RaftError? { progress.load(ordering: .acquiring) >= Self.failed ? failure : nil }
+
+    /// The error that a command has in place of an output.
+    ///
+    /// - Parameter position: Below ``answeredCount``.
+    final func refusal(at position: Int) -> RaftError? {
+        hasRefusals.load(ordering: .acquiring) ? refusals?.withLock { $0[position] } : nil
+    }
+
+    /// Notes the answer of a command that is not counted as answered yet.
+    final func setRefusal(_ error: RaftError, at position: Int) {
+        if refusals == nil { refusals = Locked([:]) }
+        refusals?.withLock { $0[position] = error }
+        hasRefusals.store(true, ordering: .releasing)
+    }
 
     /// Ends the calls that have all their outputs with the first `count`. Does nothing after ``fail(_:)``.
     final func answer(first count: Int) {

@@ -24,15 +24,25 @@ extension RaftNode {
     func output(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         try checkCancellation()
         // The other path refuses commands that are held.
-        guard usesFastPath, options.fitsGroup, traps?.isHolding != true else {
-            return try await ownOutput(of: command, options)
-        }
+        guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
+        let waitsSince = options.waitsForLeader && options.isForwarded ? loop.now : nil
         let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
         await call.untilEnded()
-        guard let group = call.group, call.position < group.answeredCount else { throw call.error }
-        return unsafeDowncast(group, to: groupType).output(at: call.position)
+        let error: RaftError
+        if let group = call.group, call.position < group.answeredCount {
+            guard let refusal = group.refusal(at: call.position) else {
+                return unsafeDowncast(group, to: groupType).output(at: call.position)
+            }
+            error = refusal
+        } else {
+            error = call.error
+        }
+        guard error.code == .notLeader, let waitsSince else { throw error }
+        var rest = options
+        rest.timeout = options.timeout.map { $0.bounded - (loop.now - waitsSince) }
+        return try await ownOutput(of: command, rest)
     }
 
     /// Proposes commands in this order, and reports their results in the same order.
@@ -43,7 +53,7 @@ extension RaftNode {
     ) async {
         do throws(RaftError) {
             try checkCancellation()
-            guard options.fitsGroup else {
+            guard !options.needsReplicatedOutput else {
                 throw RaftError(
                     .invalidConfiguration,
                     "a batch has no session and is not forwarded; propose its commands one by one")
@@ -70,8 +80,9 @@ extension RaftNode {
         let queue = usesFastPath ? AnsweredTasks.ofCurrentTask : nil
         let trace = trace(options)
         let holds = traps?.isHolding == true ? traps : nil
+        let limits = groupLimits(for: options)
         var calls = BatchCalls()
-        withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, groupLimits.count)) { ends in
+        withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, limits.count)) { ends in
             var (payloads, count): ([UInt8], Int) = ([], 0)
             func offerPart() {
                 guard count > 0 else { return }
@@ -89,7 +100,7 @@ extension RaftNode {
                 do throws(RaftError) {
                     let payload = try encode(all[position], options)
                     if let refusal = holds?.refusal(of: payload[...], for: Machine.self) { throw refusal }
-                    let fits = groupLimits.allow(count: count + 1, payloadBytes: payloads.count + payload.count)
+                    let fits = limits.allow(count: count + 1, payloadBytes: payloads.count + payload.count)
                     if !fits || trace != nil { offerPart() }
                     if payloads.isEmpty { payloads = payload } else { payloads.append(contentsOf: payload) }
                     ends.initializeElement(at: count, to: payloads.count)
@@ -114,18 +125,21 @@ extension RaftNode {
     private func offer(
         _ payloads: [UInt8], splits: Splits, _ call: GroupedCall, _ options: ProposalOptions, trace: TracedCall?
     ) {
+        let limits = groupLimits(for: options)
         let (offer, isNew) = mailbox.offer(count: call.count) { group in
-            guard trace == nil, group.term == options.term, group.queue?.toOpaque() == call.queue?.toOpaque(),
-                groupLimits.allow(count: group.count + call.count, payloadBytes: group.payloadBytes + payloads.count)
+            guard trace == nil, group.matches(options, queue: call.queue),
+                limits.allow(count: group.count + call.count, payloadBytes: group.payloadBytes + payloads.count)
             else { return false }
-            group.add(payloads, splits: splits, for: call)
+            group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             return true
         } orHoldBack: {
-            let group = groupType.init(term: options.term, queue: call.queue)
-            group.add(payloads, splits: splits, for: call)
+            let group = groupType.init(options, queue: call.queue)
+            group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             let pending = groupCallType.init(group)
             pending.trace = trace
-            let proposal = Proposal(payload: [], term: options.term, call: pending, group: group)
+            let proposal = Proposal(
+                kind: options.entryKind, payload: [], term: options.term, call: pending,
+                forward: options.isForwarded ? forward(pending, options) : nil, group: group)
             return (.propose(proposal), trace == nil ? group : nil)
         }
         guard offer == .accepted else { return call.fail(error(for: offer)) }

@@ -3,18 +3,22 @@ import Testing
 
 @testable import Raft
 
-private func anyFeature(_: CommandFeature) throws(RaftError) {}
+extension ForwardedWrites {
+    /// Checks a write of a voter, and returns its proposal.
+    fileprivate func checkedProposal(
+        _ request: ForwardRequest, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
+    ) throws(RaftError) -> Proposal {
+        try check(request, at: 0, from: .voter) { _ in }
+        return try proposal(request) { done($0.result) }
+    }
+}
 
-@Suite("The applier with forwarded writes")
-struct ApplierForwardingTests {
+@Suite("Proposals from forwarded writes")
+struct ForwardedWritesTests {
     private typealias Results = Locked<[Result<[UInt8], RaftError>]>
 
-    private func applier<Machine: StateMachine>(_ machine: sending Machine) -> Applier<Machine> {
-        let loop = ManualLoop()
-        return Applier(
-            machine: machine, loop: loop, node: MessageQueue(loop: loop),
-            reader: LogReader(store: MemoryLogStore(), loop: loop),
-            maximumBytes: 1 << 20)
+    private func writes<Machine: StateMachine>(of _: Machine.Type) -> ForwardedWrites<Machine> {
+        ForwardedWrites(Configuration(id: 1), traps: nil)
     }
 
     private func request(_ kind: ForwardRequest.Kind, _ payload: [UInt8]) -> ForwardRequest {
@@ -27,9 +31,7 @@ struct ApplierForwardingTests {
         SessionRequest(session: SessionID(4), sequence: 9, lowestUnanswered: 3).encode(into: &bytes)
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
-        let proposal = try applier(Counter()).proposal(
-            request(.sessionCommand, bytes), from: .voter, admitting: anyFeature
-        ) { result in
+        let proposal = try writes(of: Counter.self).checkedProposal(request(.sessionCommand, bytes)) { result in
             results.withLock { $0.append(result) }
         }
         #expect(proposal.kind == .sessionCommand && proposal.payload == bytes)
@@ -41,9 +43,7 @@ struct ApplierForwardingTests {
     func registration() throws {
         let hostile = SessionOperation.register(SessionLimits(sessions: .max, replies: .max, replyBytes: .max))
         let results = Results([])
-        let proposal = try applier(Counter()).proposal(
-            request(.session, hostile.encoded), from: .voter, admitting: anyFeature
-        ) { result in
+        let proposal = try writes(of: Counter.self).checkedProposal(request(.session, hostile.encoded)) { result in
             results.withLock { $0.append(result) }
         }
         #expect(try SessionOperation(decoding: proposal.payload[...]) == .register(SessionLimits(Configuration(id: 1))))
@@ -59,7 +59,7 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let results = Results([])
-        let proposal = try applier(Large()).proposal(request(.command, bytes), from: .voter, admitting: anyFeature) {
+        let proposal = try writes(of: Large.self).checkedProposal(request(.command, bytes)) {
             result in
             results.withLock { $0.append(result) }
         }
@@ -80,7 +80,7 @@ struct ApplierForwardingTests {
         var bytes: [UInt8] = []
         Counter.Add(5).encode(into: &bytes)
         let error = #expect(throws: RaftError.self) {
-            try applier(Plain()).proposal(request(.command, bytes), from: .voter, admitting: anyFeature) { _ in }
+            try writes(of: Plain.self).checkedProposal(request(.command, bytes)) { _ in }
         }
         #expect(error?.message.contains("ReplicatedOutput") == true)
     }

@@ -1,0 +1,93 @@
+/// A proposal on its way to the leader, and the results that its commands have so far.
+///
+/// Each command has an id of its own on the link, so the leader may answer them in any order and in any grouping. Their
+/// callers get the results in order, once all are there.
+final class ForwardedProposal: @unchecked Sendable {
+    // @unchecked: the variables are used under the lock of the link, and by the one thread that has taken the proposal from
+    // the link.
+    private typealias CommandResult = Result<ArraySlice<UInt8>, RaftError>
+
+    let ids: Range<UInt64>
+    let byteCount: Int
+    let call: PendingCall
+    private let forward: ForwardCall
+    /// When the last of its callers stops waiting.
+    private let deadline: Instant?
+    /// Nil once it was sent. From then on the leader may have it.
+    private var unsent: Proposal?
+    private var results: [CommandResult?]
+    private var missingCount: Int
+
+    init(_ proposal: Proposal, _ forward: ForwardCall, firstID: UInt64, now: Instant) {
+        ids = firstID..<firstID + UInt64(proposal.entryCount)
+        byteCount = proposal.payloadBytes
+        call = proposal.call
+        self.forward = forward
+        // Commands have joined a group after its first one, and each has a timeout of its own.
+        deadline = if let group = proposal.group { group.timeout.map { now + $0.bounded } } else { forward.deadline }
+        unsent = proposal
+        results = Array(repeating: nil, count: ids.count)
+        missingCount = ids.count
+    }
+
+    var isSent: Bool { unsent == nil }
+    var isAnswered: Bool { missingCount == 0 }
+
+    /// Whether no caller waits any more. The call of a group does not notice the deadlines of its commands.
+    func isAbandoned(now: Instant) -> Bool { call.isSettled || deadline.map { $0 < now } ?? false }
+
+    /// Marks the proposal as sent, and returns its request. Returns nil if it was sent before, or is of a kind that no
+    /// member forwards.
+    func takeRequest(from sender: NodeID, now: Instant) -> ForwardRequest? {
+        guard let proposal = unsent, let kind = proposal.isNote ? .session : ForwardRequest.Kind(proposal.kind) else {
+            return nil
+        }
+        unsent = nil
+        let (payload, ends) = proposal.commands
+        var request = ForwardRequest(
+            sender: sender, id: ids.lowerBound, kind: kind, onlyInTerm: proposal.term,
+            timeout: deadline.map { $0 - now }, caller: forward.caller, payload: payload)
+        request.ends = ends
+        request.trace = call.trace?.span
+        return request
+    }
+
+    /// Keeps the results in a reply whose id is one of ``ids``. Each command keeps the first one that it gets.
+    func note(_ reply: ForwardReply) {
+        let first = Int(reply.id - ids.lowerBound)
+        for position in first..<min(first + reply.commandCount, results.count) where results[position] == nil {
+            results[position] = reply.result(at: position - first)
+            missingCount -= 1
+        }
+    }
+
+    /// Answers the callers. Call it once, outside the link's lock.
+    ///
+    /// - Parameter error: for the commands without a result.
+    func settle(leader: NodeID, otherwise error: @autoclosure () -> RaftError) {
+        guard missingCount < results.count else { return call.fail(error()) }
+        for position in results.indices {
+            switch results[position] ?? .failure(error()) {
+            case .failure(let error): call.refuse(at: position, error)
+            case .success(let bytes):
+                do { try forward.succeed(bytes, position) } catch {
+                    let text =
+                        "node \(leader) has applied the command, but this node cannot decode the result of \(bytes.count) bytes: \(error)"
+                    call.refuse(at: position, RaftError(.outcomeUnknown, text, outcome: .unknown))
+                }
+            }
+        }
+    }
+}
+
+extension ForwardRequest.Kind {
+    /// Nil for kinds that a node proposes only on its own.
+    init?(_ kind: EntryKind) {
+        switch kind {
+        case .command: self = .command
+        case .sessionCommand: self = .sessionCommand
+        case .session: self = .session
+        case .blank, .configuration: return nil
+        }
+    }
+}

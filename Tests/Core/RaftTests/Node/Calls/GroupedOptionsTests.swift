@@ -1,0 +1,109 @@
+import TestSupport
+import Testing
+
+@testable import Raft
+
+@Suite("Writes of many tasks with sessions and forwarding", .live, .onBothPaths, .timeLimit(.minutes(20)))
+struct GroupedOptionsTests {
+    private static let forwarded = ProposalOptions(
+        timeout: .seconds(600), forwarding: .toLeader(), waitsForLeader: true)
+
+    /// Proposes a command until its outcome is known, which is safe in a session.
+    private static func result(of amount: Int64, in request: SessionRequest, at node: RaftNode<Counter>) async
+        -> Result<Int64, RaftError>
+    {
+        var options = forwarded
+        options.session = request
+        while true {
+            do {
+                return .success(try await node.propose(.init(amount), options: options))
+            } catch {
+                if error.code != .outcomeUnknown { return .failure(error) }
+            }
+        }
+    }
+
+    @Test("While leadership moves, each caller gets its own output or its own refusal")
+    func answers() async throws {
+        let cluster = try await LocalCluster([1, 2, 3])
+        let nodes = cluster.nodes.keys.sorted().compactMap { cluster.nodes[$0] }
+        var sessions: [SessionID] = []
+        while sessions.count < 90 {
+            _ = try await nodes[0].untilLeader()
+            if let session = try? await nodes[0].sessions.register(forwarding: .toLeader()) { sessions.append(session) }
+        }
+        var outputs: [Int64: Int64] = [:]
+        await withTaskGroup(of: [Int64: Int64].self) { callers in
+            for (caller, session) in sessions.enumerated() {
+                callers.addTask {
+                    var own: [Int64: Int64] = [:]
+                    for number in 1...30 as ClosedRange<UInt64> {
+                        let isStranger = (UInt64(caller) + number).isMultiple(of: 7)
+                        let request = SessionRequest(
+                            session: isStranger ? SessionID(.max) : session, sequence: number, lowestUnanswered: 1)
+                        let amount = Int64(caller * 100) + Int64(number)
+                        switch await Self.result(of: amount, in: request, at: nodes[caller % 3]) {
+                        case .success(let output):
+                            #expect(!isStranger)
+                            own[amount] = output
+                        case .failure(let error): #expect(isStranger && error.code == .sessionExpired, "\(error)")
+                        }
+                    }
+                    return own
+                }
+            }
+            for target in [NodeID(2), 3, 1] {
+                try? await nodes.first { $0.status.role == .leader }?.leadership.transfer(to: target)
+            }
+            for await own in callers { outputs.merge(own) { first, _ in first } }
+        }
+        var history: [Int64] = []
+        while history.count < outputs.count { history = try await nodes[0].read(.local) { $0.history } }
+        var total: Int64 = 0
+        for amount in history {
+            total += amount
+            #expect(outputs.removeValue(forKey: amount) == total)
+        }
+        #expect(outputs.isEmpty)
+        await cluster.stop()
+    }
+
+    @Test("Commands share a group unless they differ in kind, term, forwarding or caller")
+    func matching() {
+        let caller = ForwardedCaller(identity: "app", method: "put")
+        var elsewhere = caller
+        elsewhere.origin = [1]
+        let session = SessionRequest(session: SessionID(1), sequence: 1, lowestUnanswered: 1)
+        let distinct = [
+            ProposalOptions(), ProposalOptions(term: 2), ProposalOptions(session: session),
+            ProposalOptions(forwarding: .toLeader()), ProposalOptions(forwarding: .toLeader(for: caller)),
+            ProposalOptions(forwarding: .toLeader(for: elsewhere)),
+        ]
+        for (first, options) in distinct.enumerated() {
+            let group = TypedGroup<Int64>(options, queue: nil)
+            for (second, var other) in distinct.enumerated() {
+                other.timeout = .seconds(1)
+                other.session?.sequence = 2
+                #expect(group.matches(other, queue: nil) == (first == second))
+            }
+        }
+    }
+
+    @Test("A refusal ends its own command, and the outputs around it are released once")
+    func refusal() {
+        final class Output: Sendable {}
+        weak var released: Output?
+        do {
+            let group = TypedGroup<Output>(ProposalOptions(), queue: nil)
+            for _ in 0..<3 { group.add([1], splits: [], for: GroupedCall(count: 1, queue: nil), timeout: nil) }
+            let (call, output) = (TypedGroup<Output>.Call(group), Output())
+            released = output
+            call.succeed(output)
+            call.refuse(at: 1, RaftError(.sessionExpired, "ended"))
+            call.succeed(output)
+            #expect(group.answeredCount == 3 && group.output(at: 2) === output)
+            #expect((0..<3).map { group.refusal(at: $0)?.code } == [nil, .sessionExpired, nil])
+        }
+        #expect(released == nil)
+    }
+}
