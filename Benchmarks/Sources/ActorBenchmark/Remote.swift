@@ -1,7 +1,7 @@
 internal import Foundation
 internal import RaftRuntime
 
-/// Calls the README's counter from a client, with each of three hosts in a process of its own, mutual TLS and synced writes.
+/// Calls the counter example from a client, with each of three hosts in a process of its own, mutual TLS and synced writes.
 struct Remote {
     private struct Counter: ReplicatedActor {
         static let kind = "counter"
