@@ -92,7 +92,9 @@ class Service:
         self._await_sound_groups()
 
     def back_up(self) -> None:
-        self.members.raft("group", "backup", "--on", random.choice(NODES))
+        """Each host makes snapshots for this. Without them, it would keep this load's entries in memory for days."""
+        for host in NODES:
+            self.members.raft("group", "backup", "--on", host)
 
     def check_ledger(self) -> str:
         Path("actors.stop").touch()
