@@ -21,7 +21,8 @@ public struct ProposalOptions: Sendable {
     public var forwarding: Forwarding { didSet { isForwardingChosen = true } }
     package private(set) var isForwardingChosen = true
     /// With forwarding: whether the call waits for a leader, within its timeout, instead of failing with
-    /// ``RaftError/Code/notLeader``. Only attempts that have had no effect are repeated.
+    /// ``RaftError/Code/notLeader``. Only attempts that have had no effect are repeated. At most
+    /// ``Configuration/maximumForwardedCalls`` wait; further ones fail with ``RaftError/Code/overloaded``.
     public var waitsForLeader = false
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.

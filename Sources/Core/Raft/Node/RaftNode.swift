@@ -29,6 +29,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// The forms in which commands may be encoded; nil unless they are `Codable`.
     let commandForm: DataForm.Permission?
     let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
+    /// The number of writes that wait for a leader between two attempts.
+    let pausedCallCount = Locked(0)
     let hasTracer: Bool
     let usesFastPath: Bool
     /// What a module above this one keeps for the node.

@@ -40,7 +40,7 @@ actor Forwarder {
         var load = ForwardLink.Load()
         for link in [link, earlier].compactMap({ $0 }) { load.add(link.load) }
         if isAbove(load, proposal) {
-            // Do not count callers whose deadline has passed, or who were cancelled.
+            // Do not count callers whose deadline has passed. A cancelled one still counts if it has shared a group.
             load = ForwardLink.Load()
             for link in [link, earlier].compactMap({ $0 }) { load.add(link.dropSettled()) }
         }

@@ -68,6 +68,31 @@ struct GroupedOptionsTests {
         await cluster.stop()
     }
 
+    @Test("Only a limited number of writes wait for a leader, and their timeout says why")
+    func waitingForLeader() throws {
+        let bench = try Bench { $0.maximumForwardedCalls = 2 }
+        let node = try #require(bench.node)
+        bench.start()
+        let errors = Locked<[RaftError]>([])
+        func propose(count: Int) {
+            let options = ProposalOptions(timeout: .ms(500), forwarding: .toLeader(), waitsForLeader: true)
+            for _ in 0..<count {
+                node.propose(.init(1), options: options) { result in
+                    if case .failure(let error) = result { errors.withLock { $0.append(error) } }
+                }
+            }
+            bench.loop.run()
+        }
+        for _ in 0..<2 {
+            propose(count: 3)
+            #expect(errors.withLock { exchange(&$0, with: []) }.map(\.code) == [.overloaded])
+            for _ in 0..<60 { bench.loop.advance(.ms(10)) }
+            let late = errors.withLock { exchange(&$0, with: []) }
+            #expect(late.map(\.code) == [.deadlineExceeded, .deadlineExceeded])
+            #expect(late.allSatisfy { $0.outcome == .nothingHappened && $0.message.contains("no leader took") })
+        }
+    }
+
     @Test("Commands share a group unless they differ in kind, term, forwarding or caller")
     func matching() {
         let caller = ForwardedCaller(identity: "app", method: "put")
