@@ -229,15 +229,21 @@ extension Simulation {
         guard voters.contains(where: { rank($0) == .preferred }) else { return }
         let settings = profile.configuration
         var limit = (settings.steadyInterval + settings.preferenceInterval) * 3 + timeout * 30
-        let peers = leader(of: core)?.node?.status.peers ?? []
-        if peers.contains(where: { $0.wouldLeadWorse && voters.map(\.id).contains($0.id) }) {
+        func isPreferredLeading() -> Bool { leader(of: core).map { rank($0) == .preferred } ?? false }
+        func isVoterHeldBack() -> Bool {
+            let peers = leader(of: core)?.node?.status.peers ?? []
+            return peers.contains { $0.wouldLeadWorse && voters.map(\.id).contains($0.id) }
+        }
+        // The leader may hear only later that a voter declines, if that has just come back.
+        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") {
+            isPreferredLeading() || isVoterHeldBack()
+        }
+        if isVoterHeldBack() {
             // A disk that was slow must show two fast writes. A leader whose entries were lost waits up to 64 minutes.
             for _ in 0..<2 where guest == nil { try commitWrite(among: core, "L2", "a further write did not succeed") }
             limit += .seconds(64 * 60)
         }
-        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") { [self] in
-            leader(of: core).map { rank($0) == .preferred } ?? false
-        }
+        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") { isPreferredLeading() }
         try converge(core, "L4", "the logs did not converge after the leadership transfer")
     }
 
