@@ -5,6 +5,29 @@ import Testing
 /// Backs up a real cluster and restores a new cluster from the backup.
 @Suite("Saving and restoring snapshots", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct RestoreTests {
+    @Test("A new leader that cannot commit gives no backup, because it may not have applied all acknowledged writes")
+    func leaderWithoutCommit() async throws {
+        let cluster = try await ServedCluster(3)
+        for (id, zone) in [(1, "east"), (2, "west"), (3, "west")] {
+            try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members, "--zone", zone)
+        }
+        try await cluster.putUntilDone("a", "1")
+        try await eventually("writes need both zones") { try await cluster.run("member", "copies", "2").code == 0 }
+        try await eventually("node 1 leads") { try await cluster.run("leader", "transfer", "1").code == 0 }
+        try await cluster.stop(1, SIGKILL)
+        try await eventually("the new leader refuses") {
+            let ending = try await cluster.run("snapshot", "save", "backup", "--timeout", "4s")
+            try #require(ending.code != 0, "\(ending.text)")
+            return ending.errors.contains("has committed nothing as the leader")
+        }
+        #expect(!FileManager.default.fileExists(atPath: cluster.file("backup")))
+        let forced = try await cluster.run(
+            "snapshot", "save", "partial", "--endpoint", cluster.addresses[2]!, "--timeout", "10s")
+        #expect(forced.code == 0 && forced.errors.contains("may be acknowledged writes"), "\(forced.errors)")
+        try await eventually("one zone is enough") { try await cluster.run("member", "copies", "1").code == 0 }
+        try await eventually("a backup is saved") { try await cluster.run("snapshot", "save", "backup").code == 0 }
+    }
+
     @Test(
         "A restored cluster has every write acknowledged before the backup, and refuses members of other clusters")
     func savesAndRestores() async throws {

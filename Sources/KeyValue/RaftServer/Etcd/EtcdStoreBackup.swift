@@ -31,8 +31,13 @@ final class EtcdStoreBackup: EtcdBackup {
 
     func next(answer: @escaping Answer) {
         switch phase.withLock({ $0 }) {
-        // With a leader, the backup has every acknowledged write. Without one, it has what this node has, as in etcd.
-        case .idle: store.probe(isSerializable: false, for: caller) { [self] _ in begin(answer) }
+        case .idle:
+            let isLeader = store.node.withStatus { $0.role == .leader }
+            store.probe(isSerializable: false, for: caller) { [self] result in
+                // A leader's backup has every acknowledged write. Another node without a leader gives what it has, as in etcd.
+                if isLeader, case .failure(let error) = result { return answer(.failure(error)) }
+                begin(answer)
+            }
         case .reading(let id, let offset, let writer): read(id, at: offset, writer, answer)
         case .complete: answer(.success(nil))
         }

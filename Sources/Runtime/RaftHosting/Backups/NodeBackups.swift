@@ -11,7 +11,7 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
     let turns: BackupTurns
     let loop: any Loop
 
-    /// How long a member may need to apply what the leader had committed when it gave the turn.
+    /// How long a member may need to apply what the leader has committed.
     private static var patience: Duration { .seconds(600) }
 
     /// Generations begin at random in a range of 2^42 entries. No member is further behind than the first of these distances,
@@ -54,8 +54,9 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
         }
     }
 
-    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
-        node?.look(.atLeast(through), timeout: Self.patience) { _ in
+    /// The index of the turn is not enough: a new leader does not know yet what its predecessor has committed.
+    func prepare(through _: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+        node?.look(.linearizable, timeout: Self.patience) { _ in
             node?.triggerSnapshot { [snapshots] built in
                 done { _ in SnapshotSource(try snapshots.reader(of: built.get().id)) }
             }

@@ -61,7 +61,12 @@ package struct AdminService<Machine: StateMachine>: Sendable {
         }
         table.register(ClientMethods.triggerSnapshot, TriggerSnapshotRequest.init(decoding:)) { call, _ in
             audit.serve(call, .maintenance, scope + "make a snapshot") { call in
-                node.afterCatchingUp { node.triggerSnapshot { Self.answer(call, $0) } }
+                let build: @Sendable () -> Void = { node.triggerSnapshot { Self.answer(call, $0) } }
+                guard node.withStatus({ $0.role == .leader }) else { return node.afterCatchingUp(build) }
+                // A new leader may not have applied what its predecessor has acknowledged, and an old one may have been
+                // replaced. If the read fails, the snapshot is still built: `raft snapshot save` decides whether it will do.
+                let timeout = (call.timeout ?? .seconds(10)) / 2
+                node.look(.linearizable, timeout: timeout, { _ in build() }, failure: { _ in build() })
             }
         }
         table.register(ClientMethods.pushSnapshot, PushSnapshotRequest.init(decoding:)) { call, request in

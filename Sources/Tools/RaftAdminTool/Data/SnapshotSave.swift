@@ -58,12 +58,10 @@ struct SnapshotSave: AsyncParsableCommand {
             }
             defer { writer.abandon() }
             let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
-            if endpoint != nil, let status = try? await client.status(of: node), status.leader == nil,
-                status.last.index > built.last.index
-            {
-                Console.error(
-                    "the node has no leader, and its log ends at \(status.last): the backup lacks the entries after \(built.last), which may be acknowledged writes. `raft recover` and `raft group recover` keep them"
-                )
+            if endpoint == nil {
+                try Self.checkIsComplete(built, of: node, try await client.status(of: node))
+            } else if let status = try? await client.status(of: node) {
+                Self.warnIfIncomplete(built, status)
             }
             return try await Self.copy(
                 SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
@@ -81,6 +79,29 @@ struct SnapshotSave: AsyncParsableCommand {
         } else {
             try Console.out(text, orExitWith: .unwritten)
         }
+    }
+
+    /// A leader has every acknowledged write only once it has applied an entry of its own term, and only while it leads.
+    private static func checkIsComplete(_ built: SnapshotSummary, of node: String, _ status: MemberStatus) throws {
+        guard status.role != "leader" || status.term != built.last.term else { return }
+        let reason =
+            status.role == "leader"
+            ? "has committed nothing as the leader yet; if `raft member copies` waits for a lost zone, lower it"
+            : "is no longer the leader"
+        throw RaftClientError(
+            .unavailable,
+            "nothing was saved, because the snapshot could lack acknowledged writes: \(node) \(reason). Try again, or save the state of one node with --endpoint"
+        )
+    }
+
+    private static func warnIfIncomplete(_ built: SnapshotSummary, _ status: MemberStatus) {
+        guard status.last.index > built.last.index, status.leader == nil || status.term != built.last.term else {
+            return
+        }
+        let state = status.leader == nil ? "has no leader" : "has applied nothing from its leader"
+        Console.error(
+            "the node \(state), and its log ends at \(status.last): the backup lacks the entries after \(built.last), which may be acknowledged writes. `raft recover` and `raft group recover` keep them"
+        )
     }
 
     private var isStreamed: Bool { file == "-" }
