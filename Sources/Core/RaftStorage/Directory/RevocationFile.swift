@@ -48,9 +48,17 @@ package struct RevocationFile: Sendable {
     func writeOwn(_ bytes: [UInt8]) throws(RaftError) { try fileSystem.replace(path, with: bytes) }
 
     /// Gives the contents to the directory into which this one was recovered.
-    func pass(to successor: String) throws(RaftError) {
-        guard try fileSystem.kind(of: path) == .file else { return }
-        try RevocationFile(kind, in: successor, fileSystem: fileSystem).writeOwn(read())
+    ///
+    /// - Parameter others: the directories of other members, which may have heard of later revocations.
+    func pass(to successor: String, adding others: [String]) throws(RaftError) {
+        var parts = try fileSystem.kind(of: path) == .file ? [read()] : []
+        for other in others {
+            let bytes = RevocationFile(kind, in: other, fileSystem: fileSystem).read()
+            if !bytes.isEmpty, !parts.contains(bytes) { parts.append(bytes) }
+        }
+        guard !parts.isEmpty else { return }
+        let joined = Array(parts.joined(separator: [UInt8(ascii: "\n")]))
+        try RevocationFile(kind, in: successor, fileSystem: fileSystem).writeOwn(joined)
     }
 
     private func read(_ path: String) -> [UInt8] { (try? contents(of: path)) ?? [] }

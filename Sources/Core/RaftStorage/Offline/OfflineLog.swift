@@ -116,9 +116,11 @@ public final class OfflineLog: LogStore {
     public var shortage: RaftError? { nil }
 
     /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
-    func retire(to successor: String) throws(RaftError) {
+    ///
+    /// - Parameter compared: the directories of other members, whose revocations the successor gets too.
+    func retire(to successor: String, comparing compared: [String] = []) throws(RaftError) {
         for kind in RevocationFile.Kind.allCases {
-            try RevocationFile(kind, in: path, fileSystem: fileSystem).pass(to: successor)
+            try RevocationFile(kind, in: path, fileSystem: fileSystem).pass(to: successor, adding: compared)
         }
         try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
     }

@@ -116,7 +116,7 @@ public final class OfflineRecovery: Sendable {
                 as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
         }
         directory.close()
-        try source.log.retire(to: path)
+        try source.log.retire(to: path, comparing: sources.comparedPaths)
     }
 
     /// The progress of a recovery.

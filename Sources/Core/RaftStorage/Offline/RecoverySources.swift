@@ -8,6 +8,8 @@ struct RecoverySources: Sendable {
     private(set) var damaged: Set<NodeID> = []
     /// What the operator should know about damage.
     private(set) var notes: [String] = []
+    /// The directories of the other members, whole or damaged.
+    private(set) var comparedPaths: [String] = []
     private var isEndDamaged = false
     private let compared: [OfflineLog]
     /// An ``OfflineDirectory`` releases its lock when it is dropped.
@@ -18,6 +20,7 @@ struct RecoverySources: Sendable {
     ) throws(RaftError) -> RecoverySources {
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
         var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
+        sources.comparedPaths = paths
         let survivor = sources.source.survivor
         // The plan refuses a witness that the cluster has recorded.
         if !survivor.configuration.isWitness(survivor.node), sources.source.manifests.first?.unfitnessAsBackup != nil {

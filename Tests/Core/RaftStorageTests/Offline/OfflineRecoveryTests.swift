@@ -28,9 +28,10 @@ struct OfflineRecoveryTests {
     private static let old = "/data", new = "/new"
 
     /// Node 1 with the members and thirty commands, in term 4.
-    private static func prepare(_ disk: SimulatedFileSystem, _ path: String = old, node: NodeID = 1, count: Int = 30)
-        throws
-    {
+    private static func prepare(
+        _ disk: SimulatedFileSystem, _ path: String = old, node: NodeID = 1, count: Int = 30,
+        members: ClusterConfiguration = members
+    ) throws {
         let directory = try openDirectory(disk, path, node: node)
         defer { directory.close() }
         let log = try SegmentedLog(directory: directory, segmentBytes: 4096)
@@ -78,6 +79,20 @@ struct OfflineRecoveryTests {
             [UInt8](repeating: UInt8(truncatingIfNeeded: index &* 7 &+ 4 * 31) | 1, count: 100)
         }
         #expect(try contents.all() == expected, "\(comment)")
+    }
+
+    @Test("The new directory gets the revocations that only a compared member has heard of")
+    func comparedRevocations() throws {
+        let disk = SimulatedFileSystem()
+        let five = try ClusterConfiguration(voters: (1...5).map { .init(id: NodeID($0), address: "host\($0):1") })
+        try Self.prepare(disk, members: five)
+        try Self.prepare(disk, "/other", node: 2, members: five)
+        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
+        try RevocationFile(.serials, in: "/other", fileSystem: disk).write([4])
+        try RevocationFile(in: "/other", fileSystem: disk).write([1, 2])
+        try Self.apply(Self.recovery(disk, comparing: ["/other"]))
+        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3, UInt8(ascii: "\n"), 4])
+        #expect(RevocationFile(in: Self.new, fileSystem: disk).read() == [1, 2])
     }
 
     @Test(
