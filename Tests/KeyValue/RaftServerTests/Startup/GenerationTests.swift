@@ -71,7 +71,13 @@ struct GenerationTests {
                 client = KeyValueClient(
                     endpoints: [otherService, service].map { "127.0.0.1:\($0.port)" }, tls: tls,
                     group: MultiThreadedEventLoopGroup.singleton)
-                while try await wantedClient.get([2]) == nil { _ = try? await client?.put([2], []) }
+                while try await wantedClient.get([2]) == nil {
+                    _ = try? await client?.put([2], [])
+                    // A client whose node is near dials no other one by itself.
+                    _ = try? await client?.admin.router.ask("127.0.0.1:\(service.port)", ClientMethods.get, [], nil) {
+                        _ in
+                    }
+                }
             }
             await #expect(throws: RaftClientError.self) { _ = try await client?.put([3], [], timeout: .seconds(1)) }
             await client?.close()
