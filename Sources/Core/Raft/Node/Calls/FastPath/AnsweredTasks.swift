@@ -38,8 +38,8 @@ final class AnsweredTasks: Sendable {
         var waiting: Deque<Waiting> = []
         /// The groups that may have parked tasks, oldest first.
         var groups: Deque<(group: CommandGroup, mailbox: MessageQueue<Message>)> = []
-        /// How many of them were there at the last sweep. Nil if no sweep is due.
-        var oldCount: Int?
+        /// How many of them were there at the last sweep.
+        var oldCount = 0
         /// Mailboxes that hold a group back, so that the next tasks can join it.
         var unflushed: [MessageQueue<Message>] = []
         var rules = RunnerRules()
@@ -61,9 +61,13 @@ final class AnsweredTasks: Sendable {
     private let state = Locked(State())
     /// Tells a polling runner that there are tasks.
     private let hasNews = Atomic(false)
+    /// Changed only under the lock, and read by each call without it.
+    private let isSweepDue = Atomic(false)
+    /// The time of the last call that has found no sweep due.
+    private let calledAt = Atomic(0)
     private let priority: raft_pool_priority
 
-    private init(_ priority: raft_pool_priority) { self.priority = priority }
+    init(_ priority: raft_pool_priority) { self.priority = priority }
 
     private static func of(_ context: UnsafeMutableRawPointer?) -> AnsweredTasks? {
         context.map { Unmanaged.fromOpaque($0).takeUnretainedValue() }
@@ -74,8 +78,14 @@ final class AnsweredTasks: Sendable {
         raft_run_on_pool(priority, nanoseconds, Unmanaged.passUnretained(self).toOpaque(), work)
     }
 
-    /// The queue for the current task. Nil if the task prefers another executor, is cancelled, or has an unusual priority.
-    static var ofCurrentTask: Unmanaged<AnsweredTasks>? {
+    /// The queue at which the current task parks for its next call. Nil if it waits on a continuation.
+    static func forNextCall() -> Unmanaged<AnsweredTasks>? {
+        guard let queue = ofCurrentTask else { return nil }
+        return queue.withObject { $0.parksCall(at: monotonicNanoseconds()) } ? queue : nil
+    }
+
+    /// Nil if the task prefers another executor, is cancelled, or has an unusual priority.
+    private static var ofCurrentTask: Unmanaged<AnsweredTasks>? {
         let priority = withUnsafeCurrentTask { task -> UInt8 in
             guard let task, task.unownedTaskExecutor == nil, !task.isCancelled else { return 0 }
             return task.priority.rawValue
@@ -90,6 +100,14 @@ final class AnsweredTasks: Sendable {
 
     // MARK: Parking
 
+    /// A parked task needs the timer of a sweep, which costs more than one continuation. So a call parks only if it follows
+    /// another one closely enough to share that timer.
+    func parksCall(at time: @autoclosure () -> Int) -> Bool {
+        if isSweepDue.load(ordering: .relaxed) { return true }
+        let now = time()
+        return now - calledAt.exchange(now, ordering: .relaxed) < Self.sweepNanoseconds
+    }
+
     /// Looks after a new group, which its mailbox holds back.
     func adopt(_ group: CommandGroup, in mailbox: MessageQueue<Message>) {
         state.lock()
@@ -99,8 +117,8 @@ final class AnsweredTasks: Sendable {
             finished.append(state.value.groups.removeFirst().group)
         }
         state.value.groups.append((group, mailbox))
-        let needsSweep = state.value.oldCount == nil
-        state.value.oldCount = state.value.oldCount.map { max($0 - finished.count, 0) } ?? 1
+        let needsSweep = !isSweepDue.exchange(true, ordering: .relaxed)
+        state.value.oldCount = needsSweep ? 1 : max(state.value.oldCount - finished.count, 0)
         let waits = !state.value.waiting.isEmpty && state.value.rules.holdBack()
         if waits, state.value.unflushed.last !== mailbox { state.value.unflushed.append(mailbox) }
         state.unlock()
@@ -115,9 +133,10 @@ final class AnsweredTasks: Sendable {
 
     private func sweep() {
         let (old, isDone) = state.withLock { state in
-            let old = Array(state.groups.prefix(state.oldCount ?? 0))
+            let old = Array(state.groups.prefix(state.oldCount))
             state.groups.removeFirst(old.count)
-            state.oldCount = state.groups.isEmpty ? nil : state.groups.count
+            state.oldCount = state.groups.count
+            isSweepDue.store(!state.groups.isEmpty, ordering: .relaxed)
             return (old, state.groups.isEmpty)
         }
         for (group, mailbox) in old where !group.isFinished {

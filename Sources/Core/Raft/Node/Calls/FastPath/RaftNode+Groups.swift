@@ -26,7 +26,7 @@ extension RaftNode {
         // The other path refuses commands that are held.
         guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
         let waitsSince = options.waitsForLeader && options.isForwarded ? loop.now : nil
-        let call = GroupedCall(count: 1, queue: AnsweredTasks.ofCurrentTask)
+        let call = GroupedCall(count: 1, queue: AnsweredTasks.forNextCall())
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
         await call.untilEnded()
@@ -77,7 +77,7 @@ extension RaftNode {
     /// Offers the commands in parts that fit into a group, so that the node works on the first while the others are
     /// encoded. Returns a call for each part, and for each command that cannot be proposed.
     private func offer(_ commands: [Machine.Command], _ options: ProposalOptions) -> BatchCalls {
-        let queue = usesFastPath ? AnsweredTasks.ofCurrentTask : nil
+        let queue = usesFastPath ? AnsweredTasks.forNextCall() : nil
         let trace = trace(options)
         let holds = traps?.isHolding == true ? traps : nil
         let limits = groupLimits(for: options)
