@@ -2,12 +2,15 @@
 package struct BatchReplies<Reply> {
     /// Empty once they are taken.
     private var replies: [Reply?]
-    private var missingCount: Int
+    private(set) var missingCount: Int
 
     package init(count: Int) {
         replies = Array(repeating: nil, count: count)
         missingCount = count
     }
+
+    /// Use it only before the replies are taken.
+    subscript(position: Int) -> Reply? { replies[position] }
 
     /// Returns false if the command has a reply already, or does not exist.
     @discardableResult

@@ -45,8 +45,8 @@ final class ForwardLink: PeerLinkObserver, Sendable {
             return taken
         }
 
-        mutating func takeAbandoned(now: Instant) -> [ForwardedProposal] {
-            let places = waiting.indices.filter { waiting[$0].isAbandoned(now: now) }
+        mutating func takeAbandoned() -> [ForwardedProposal] {
+            let places = waiting.indices.filter { waiting[$0].isAbandoned }
             return places.enumerated().map { takenCount, place in take(at: place - takenCount) }
         }
 
@@ -120,8 +120,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
 
     /// Forgets commands whose callers no longer wait. Returns the remaining load.
     func dropSettled() -> Load {
-        let now = loop.now
-        let (abandoned, load) = state.withLock { ($0.takeAbandoned(now: now), $0.load) }
+        let (abandoned, load) = state.withLock { ($0.takeAbandoned(), $0.load) }
         for proposal in abandoned {
             proposal.settle(
                 leader: leader.id,

@@ -11,30 +11,30 @@ final class ForwardedProposal: @unchecked Sendable {
     let byteCount: Int
     let call: PendingCall
     private let forward: ForwardCall
+    private let group: CommandGroup?
     /// When the last of its callers stops waiting.
     private let deadline: Instant?
     /// Nil once it was sent. From then on the leader may have it.
     private var unsent: Proposal?
-    private var results: [CommandResult?]
-    private var missingCount: Int
+    private var results: BatchReplies<CommandResult>
 
     init(_ proposal: Proposal, _ forward: ForwardCall, firstID: UInt64, now: Instant) {
         ids = firstID..<firstID + UInt64(proposal.entryCount)
         byteCount = proposal.payloadBytes
         call = proposal.call
         self.forward = forward
+        group = proposal.group
         // Commands have joined a group after its first one, and each has a timeout of its own.
-        deadline = if let group = proposal.group { group.timeout.map { now + $0.bounded } } else { forward.deadline }
+        deadline = if let group { group.timeout.map { now + $0.bounded } } else { forward.deadline }
         unsent = proposal
-        results = Array(repeating: nil, count: ids.count)
-        missingCount = ids.count
+        results = BatchReplies(count: ids.count)
     }
 
     var isSent: Bool { unsent == nil }
-    var isAnswered: Bool { missingCount == 0 }
+    var isAnswered: Bool { results.missingCount == 0 }
 
-    /// Whether no caller waits any more. The call of a group does not notice the deadlines of its commands.
-    func isAbandoned(now: Instant) -> Bool { call.isSettled || deadline.map { $0 < now } ?? false }
+    /// Whether no caller waits any more.
+    var isAbandoned: Bool { call.isSettled || group?.isAbandoned == true }
 
     /// Marks the proposal as sent, and returns its request. Returns nil if it was sent before, or is of a kind that no
     /// member forwards.
@@ -55,9 +55,8 @@ final class ForwardedProposal: @unchecked Sendable {
     /// Keeps the results in a reply whose id is one of ``ids``. Each command keeps the first one that it gets.
     func note(_ reply: ForwardReply) {
         let first = Int(reply.id - ids.lowerBound)
-        for position in first..<min(first + reply.commandCount, results.count) where results[position] == nil {
-            results[position] = reply.result(at: position - first)
-            missingCount -= 1
+        for position in first..<min(first + reply.commandCount, ids.count) {
+            results.set(reply.result(at: position - first), at: position)
         }
     }
 
@@ -65,8 +64,8 @@ final class ForwardedProposal: @unchecked Sendable {
     ///
     /// - Parameter error: for the commands without a result.
     func settle(leader: NodeID, otherwise error: @autoclosure () -> RaftError) {
-        guard missingCount < results.count else { return call.fail(error()) }
-        for position in results.indices {
+        guard results.missingCount < ids.count else { return call.fail(error()) }
+        for position in 0..<ids.count {
             switch results[position] ?? .failure(error()) {
             case .failure(let error): call.refuse(at: position, error)
             case .success(let bytes):

@@ -56,6 +56,8 @@ class CommandGroup: @unchecked Sendable {
     private var failure: RaftError?
     private var refusals: Locked<[Int: RaftError]>?
     private let hasRefusals = Atomic(false)
+    /// The number of commands whose callers were cancelled, or have reached their deadlines.
+    private let abandonedCount = Atomic(0)
 
     /// - Parameter options: those of the first command.
     required init(_ options: ProposalOptions, queue: Unmanaged<AnsweredTasks>?) {
@@ -139,6 +141,12 @@ class CommandGroup: @unchecked Sendable {
         failure = error
         finish(progress.add(Self.failed, ordering: .acquiringAndReleasing).oldValue..<commands.count)
     }
+
+    /// Notes that a caller no longer waits for its commands.
+    final func abandon(commandCount: Int) { abandonedCount.add(commandCount, ordering: .relaxed) }
+
+    /// Whether none of its callers waits any more.
+    final var isAbandoned: Bool { abandonedCount.load(ordering: .relaxed) == count }
 
     /// Whether all calls have been handed on.
     final var isFinished: Bool {

@@ -28,7 +28,7 @@ actor GroupedCall: SerialExecutor {
     /// Continues the task; nil if it waits on a continuation.
     nonisolated let queue: Unmanaged<AnsweredTasks>?
 
-    // Only the task uses these. Without a group, the call was refused.
+    // The task sets these before anything else can end the call. Without a group, the call was refused.
     nonisolated(unsafe) var group: CommandGroup?
     // The position of the first command in the group.
     nonisolated(unsafe) var position = 0
@@ -126,6 +126,7 @@ actor GroupedCall: SerialExecutor {
     nonisolated func fail(_ error: RaftError) {
         guard claim() else { return }
         ownError = error
+        group?.abandon(commandCount: count)
         if let job = end() { queue?.takeUnretainedValue().add(job) }
     }
 
