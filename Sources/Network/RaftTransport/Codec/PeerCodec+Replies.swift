@@ -274,20 +274,20 @@ extension PeerCodec {
         return ProtobufCodec.encode(message)
     }
 
-    /// Whether the node that sent this hello can read compressed entries.
-    static func takesCompressed(hello bytes: [UInt8]) -> Bool {
-        let answer = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
-            $0.pointee.takes_compressed != 0
-        }
-        return answer ?? false
+    /// The forms of requests that a node can read beyond those of the first release.
+    struct Abilities: Equatable {
+        var takesCompressed = false
+        var takesForwardedBatches = false
     }
 
-    /// See ``Hello/takesForwardedBatches``. Decoding a hello leaves it false, because other transports use that too.
-    static func takesForwardedBatches(hello bytes: [UInt8]) -> Bool {
-        let answer = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
-            $0.pointee.takes_forwarded_batches != 0
+    /// They are not part of a decoded ``Hello``, because a program's own transport may be unable to carry these forms.
+    static func abilities(hello bytes: [UInt8]) -> Abilities {
+        let found = try? ProtobufCodec.decode(bytes, budget: budget, unpack: raft__peer__v1__hello__unpack) {
+            Abilities(
+                takesCompressed: $0.pointee.takes_compressed != 0,
+                takesForwardedBatches: $0.pointee.takes_forwarded_batches != 0)
         }
-        return answer ?? false
+        return found ?? Abilities()
     }
 
     /// The ``SupersededList`` in a hello.

@@ -8,7 +8,7 @@ package struct RequestCompressor: Sendable {
     package init() {}
 
     package func heard(hello bytes: [UInt8]) {
-        state.withLock { $0.isUnderstood = $0.isUnderstood ?? PeerCodec.takesCompressed(hello: bytes) }
+        state.withLock { $0.isUnderstood = $0.isUnderstood ?? PeerCodec.abilities(hello: bytes).takesCompressed }
     }
 
     func set(isUnderstood: Bool) { state.withLock { $0.isUnderstood = isUnderstood } }

@@ -19,8 +19,7 @@ final class PeerConnection: @unchecked Sendable {
     private let eventLoop: any EventLoop
     private let receiver: any PeerReceiver
     private var phase = Phase.dialling
-    private var takesCompressed = false
-    private var takesForwardedBatches = false
+    private var abilities = PeerCodec.Abilities()
     private var links: [ObjectIdentifier: TLSPeerLink] = [:]
     /// Calls that wait until the connection is open.
     private var earlyCalls: [Call] = []
@@ -89,8 +88,8 @@ final class PeerConnection: @unchecked Sendable {
 
     private func open(_ link: TLSPeerLink, on connection: RPCConnection, _ hello: Hello) {
         var hello = hello
-        hello.takesForwardedBatches = takesForwardedBatches
-        link.opened(on: connection, hello, takesCompressed: takesCompressed)
+        hello.takesForwardedBatches = abilities.takesForwardedBatches
+        link.opened(on: connection, hello, takesCompressed: abilities.takesCompressed)
     }
 
     func remove(_ link: TLSPeerLink) {
@@ -172,8 +171,7 @@ final class PeerConnection: @unchecked Sendable {
                     details: status.details)
             }
             hello = try PeerCodec.decodeHello(bytes)
-            takesForwardedBatches = PeerCodec.takesForwardedBatches(hello: bytes)
-            takesCompressed = PeerCodec.takesCompressed(hello: bytes)
+            abilities = PeerCodec.abilities(hello: bytes)
             try PeerService.check(hello, against: connection.server)
             switch receiver.admit(hello) {
             case .accepted: break

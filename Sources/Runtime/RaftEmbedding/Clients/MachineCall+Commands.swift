@@ -122,19 +122,14 @@ extension Responder {
             if let refusal = refusals[position] { return .failure(refusal) }
             defer { next += 1 }
             scope.enter(position)
-            return replies[next].bytes.mapError { RPCStatus($0) }
+            return replies[next].bytesForClient.mapError { RPCStatus($0) }
         }
     }
 }
 
 extension EncodedReply {
-    fileprivate var bytes: Result<ArraySlice<UInt8>, RaftError> {
-        let result: Result<ArraySlice<UInt8>, RaftError> =
-            switch self {
-            case .stored(let bytes): .success(bytes)
-            case .unencoded(let encode): encode().map { $0[...] }
-            case .failure(let error): .failure(error)
-            }
+    fileprivate var bytesForClient: Result<ArraySlice<UInt8>, RaftError> {
+        let result = bytes
         guard case .success(let bytes) = result, bytes.count > Responder.maximumResultBytes else { return result }
         return .failure(
             RaftError(

@@ -33,7 +33,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
         host.generation.backupIndexes.contains(index)
     }
 
-    package func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+    package func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
         done { try GroupCollector(self, $0, id: .random(in: .min ... .max)) }
     }
 

@@ -89,7 +89,7 @@ final class BackupMaker: Sendable {
         guard !isTooSoon, begin(writing: true) else {
             return loop.after(.milliseconds(200), Block { [self] in makeNow(while: isWanted, done) })
         }
-        make(.zero, done)
+        prepareAndWrite(done)
     }
 
     func record(in audit: AuditLog, as node: Principal) { state.withLock { $0.audit = (audit, node) } }
@@ -139,7 +139,7 @@ final class BackupMaker: Sendable {
             switch result {
             case .success(let through):
                 state.withLock { $0.turnProblem = nil }
-                if let through { make(through) }
+                if through != nil { make() }
             case .failure(let error):
                 let isNew = state.withLock { state in
                     defer { state.turnProblem = error.message }
@@ -187,16 +187,16 @@ final class BackupMaker: Sendable {
         }
     }
 
-    private func make(_ through: LogIndex) {
+    private func make() {
         guard begin(writing: true) else { return }
-        guard let (audit, node) = state.withLock({ $0.audit }) else { return make(through) { _ in } }
+        guard let (audit, node) = state.withLock({ $0.audit }) else { return prepareAndWrite { _ in } }
         audit.begin(.backup, by: node, "make a regular backup in \(settings.directory)") { audited in
-            self.make(through) { audited.end(failure: $0.failure) }
+            self.prepareAndWrite { audited.end(failure: $0.failure) }
         }
     }
 
-    private func make(_ through: LogIndex, _ done: @escaping Completion) {
-        origin.prepare(through: through) { [self] open in
+    private func prepareAndWrite(_ done: @escaping Completion) {
+        origin.prepare { [self] open in
             loop.post(
                 Block { [self] in
                     do throws(RaftError) {

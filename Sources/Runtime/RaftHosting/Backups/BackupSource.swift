@@ -14,7 +14,7 @@ package protocol BackupOrigin: Sendable {
     /// not begin one.
     func requestTurn(
         _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void)
-    func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void)
+    func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void)
 }
 
 /// A backup that is about to be written.

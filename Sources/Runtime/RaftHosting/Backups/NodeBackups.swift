@@ -55,7 +55,7 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
     }
 
     /// The index of the turn is not enough: a new leader does not know yet what its predecessor has committed.
-    func prepare(through _: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+    func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
         node?.look(.linearizable, timeout: Self.patience) { _ in
             node?.triggerSnapshot { [snapshots] built in
                 done { _ in SnapshotSource(try snapshots.reader(of: built.get().id)) }

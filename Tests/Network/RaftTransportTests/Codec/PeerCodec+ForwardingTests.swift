@@ -52,7 +52,9 @@ struct PeerCodecForwardingTests {
         let hello = Hello(
             cluster: "test", node: 2, incarnation: Incarnation(rawValue: 1), bootstrap: nil, configuration: .zero)
         let bytes = PeerCodec.encode(hello)
-        #expect(PeerCodec.takesForwardedBatches(hello: bytes) && !PeerCodec.takesForwardedBatches(hello: []))
+        #expect(
+            PeerCodec.abilities(hello: bytes).takesForwardedBatches
+                && !PeerCodec.abilities(hello: []).takesForwardedBatches)
         #expect(try !PeerCodec.decodeHello(bytes).takesForwardedBatches)
     }
 

@@ -103,12 +103,12 @@ struct ZstandardTests {
         let hello = Hello(
             cluster: "prod", node: 3, incarnation: Incarnation(rawValue: 7), bootstrap: 1, configuration: .zero)
         let bytes = PeerCodec.encode(hello)
-        #expect(PeerCodec.takesCompressed(hello: bytes))
+        #expect(PeerCodec.abilities(hello: bytes).takesCompressed)
         // The fields 10, 11 and 16, which the first release lacks.
         #expect(Array(bytes.suffix(7)) == [10 << 3, 1, 11 << 3, 1, 0x80, 1, 1])
         let earlier = Array(bytes.dropLast(7))
-        #expect(try PeerCodec.decodeHello(earlier) == hello && !PeerCodec.takesCompressed(hello: earlier))
-        #expect(!PeerCodec.takesCompressed(hello: [0xFF]))
+        #expect(try PeerCodec.decodeHello(earlier) == hello && !PeerCodec.abilities(hello: earlier).takesCompressed)
+        #expect(!PeerCodec.abilities(hello: [0xFF]).takesCompressed)
     }
 }
 

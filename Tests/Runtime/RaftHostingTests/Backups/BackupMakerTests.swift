@@ -42,7 +42,7 @@ struct BackupMakerTests {
             turn = .success(nil)
         }
 
-        func prepare(through: LogIndex, _ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
+        func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
             done { [store, build] _ in SnapshotSource(try store.reader(of: build.get())) }
         }
 
