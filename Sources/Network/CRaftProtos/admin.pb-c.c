@@ -5302,9 +5302,29 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__de
   (ProtobufCMessageInit) raft__admin__v1__change_membership_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-#define raft__admin__v1__trigger_snapshot_request__field_descriptors NULL
-#define raft__admin__v1__trigger_snapshot_request__field_indices_by_name NULL
-#define raft__admin__v1__trigger_snapshot_request__number_ranges NULL
+static const ProtobufCFieldDescriptor raft__admin__v1__trigger_snapshot_request__field_descriptors[1] =
+{
+  {
+    "must_be_complete",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__TriggerSnapshotRequest, must_be_complete),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__admin__v1__trigger_snapshot_request__field_indices_by_name[] = {
+  0,   /* field[0] = must_be_complete */
+};
+static const ProtobufCIntRange raft__admin__v1__trigger_snapshot_request__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 1 }
+};
 const ProtobufCMessageDescriptor raft__admin__v1__trigger_snapshot_request__descriptor =
 {
   PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
@@ -5313,10 +5333,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__trigger_snapshot_request__desc
   "Raft__Admin__V1__TriggerSnapshotRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__TriggerSnapshotRequest),
-  0,
+  1,
   raft__admin__v1__trigger_snapshot_request__field_descriptors,
   raft__admin__v1__trigger_snapshot_request__field_indices_by_name,
-  0,  raft__admin__v1__trigger_snapshot_request__number_ranges,
+  1,  raft__admin__v1__trigger_snapshot_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__trigger_snapshot_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

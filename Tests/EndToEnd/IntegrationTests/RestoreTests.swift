@@ -18,7 +18,7 @@ struct RestoreTests {
         try await eventually("the new leader refuses") {
             let ending = try await cluster.run("snapshot", "save", "backup", "--timeout", "4s")
             try #require(ending.code != 0, "\(ending.text)")
-            return ending.errors.contains("has committed nothing as the leader")
+            return ending.errors.contains("cannot confirm that it has every acknowledged write")
         }
         #expect(!FileManager.default.fileExists(atPath: cluster.file("backup")))
         let forced = try await cluster.run(

@@ -856,10 +856,14 @@ struct  Raft__Admin__V1__ChangeMembershipResponse
 struct  Raft__Admin__V1__TriggerSnapshotRequest
 {
   ProtobufCMessage base;
+  /*
+   * Fail unless the snapshot has every write that was acknowledged before this call. Releases before 0.7.0 ignore it.
+   */
+  protobuf_c_boolean must_be_complete;
 };
 #define RAFT__ADMIN__V1__TRIGGER_SNAPSHOT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__trigger_snapshot_request__descriptor) \
-     }
+    , 0 }
 
 
 /*

@@ -5,9 +5,14 @@ package import RaftTransport
 
 /// `raft.admin.v1.TriggerSnapshotRequest`.
 package struct TriggerSnapshotRequest: Hashable, MappedMessage {
-    package init() {}
+    /// Whether the call fails unless the snapshot has every write that was acknowledged before.
+    package var mustBeComplete: Bool
+    package init(mustBeComplete: Bool = false) { self.mustBeComplete = mustBeComplete }
+
     package static let format = MessageFormat(raft__admin__v1__trigger_snapshot_request__init, Self())
-    package mutating func map(_ message: inout Raft__Admin__V1__TriggerSnapshotRequest, _ field: FieldMapper) {}
+    package mutating func map(_ message: inout Raft__Admin__V1__TriggerSnapshotRequest, _ field: FieldMapper) {
+        field(&mustBeComplete, &message.must_be_complete)
+    }
 }
 
 /// `raft.admin.v1.PushSnapshotRequest`.

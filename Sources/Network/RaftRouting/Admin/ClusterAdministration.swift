@@ -30,7 +30,13 @@ extension ClusterAdministration {
     public func triggerSnapshot(
         of endpoint: String, timeout: Duration? = nil
     ) async throws(RaftClientError) -> SnapshotSummary {
-        try await router.ask(endpoint, ClientMethods.triggerSnapshot, TriggerSnapshotRequest().encoded(), timeout) {
+        try await triggerSnapshot(TriggerSnapshotRequest(), of: endpoint, timeout: timeout)
+    }
+
+    package func triggerSnapshot(
+        _ request: TriggerSnapshotRequest, of endpoint: String, timeout: Duration?
+    ) async throws(RaftClientError) -> SnapshotSummary {
+        try await router.ask(endpoint, ClientMethods.triggerSnapshot, request.encoded(), timeout) {
             bytes throws(RPCStatus) in try SnapshotSummary(decoding: bytes)
         }
     }

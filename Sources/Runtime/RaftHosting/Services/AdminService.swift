@@ -59,15 +59,8 @@ package struct AdminService<Machine: StateMachine>: Sendable {
                 }
             }
         }
-        table.register(ClientMethods.triggerSnapshot, TriggerSnapshotRequest.init(decoding:)) { call, _ in
-            audit.serve(call, .maintenance, scope + "make a snapshot") { call in
-                let build: @Sendable () -> Void = { node.triggerSnapshot { Self.answer(call, $0) } }
-                guard node.withStatus({ $0.role == .leader }) else { return node.afterCatchingUp(build) }
-                // A new leader may not have applied what its predecessor has acknowledged, and an old one may have been
-                // replaced. If the read fails, the snapshot is still built: `raft snapshot save` decides whether it will do.
-                let timeout = (call.timeout ?? .seconds(10)) / 2
-                node.look(.linearizable, timeout: timeout, { _ in build() }, failure: { _ in build() })
-            }
+        table.register(ClientMethods.triggerSnapshot, TriggerSnapshotRequest.init(decoding:)) { call, request in
+            audit.serve(call, .maintenance, scope + "make a snapshot") { call in makeSnapshot(request, for: call) }
         }
         table.register(ClientMethods.pushSnapshot, PushSnapshotRequest.init(decoding:)) { call, request in
             let target = request.peer.map { "member \($0)" } ?? "all members"
@@ -163,6 +156,22 @@ extension AdminService {
                     RPCStatus(
                         .notFound, "node \(node.status.id) has no snapshot \(request.id); save a newer one"))
             }
+        }
+    }
+
+    /// A new leader may not have applied what its predecessor has acknowledged, and an old one may have been replaced. A
+    /// linearizable read rules out both. A leader tries it unasked, for the sake of backups by earlier releases.
+    private func makeSnapshot(_ request: TriggerSnapshotRequest, for call: ServerCall) {
+        let build: @Sendable () -> Void = { node.triggerSnapshot { Self.answer(call, $0) } }
+        guard request.mustBeComplete || node.withStatus({ $0.role == .leader }) else {
+            return node.afterCatchingUp(build)
+        }
+        node.look(.linearizable, timeout: (call.timeout ?? .seconds(10)) / 2) { _ in
+            build()
+        } failure: { error in
+            guard request.mustBeComplete else { return build() }
+            let text = "node \(node.settings.id) cannot confirm that it has every acknowledged write: \(error.message)"
+            call.fail(RPCStatus(RaftError(.unavailable, text)))
         }
     }
 

@@ -46,7 +46,8 @@ struct SnapshotSave: AsyncParsableCommand {
                 _ = try await client.status(of: endpoint)
                 return endpoint
             }
-            let label = BackupLabel(time: UTC.now, cluster: try await client.status(of: node).cluster)
+            let status = try await client.status(of: node)
+            let label = BackupLabel(time: UTC.now, cluster: status.cluster)
             let revocations = try await client.retrying(for: options.timeout.duration) {
                 try await Self.revocations(of: node, client)
             }
@@ -57,12 +58,10 @@ struct SnapshotSave: AsyncParsableCommand {
                     : try SavedSnapshot.write(file, replacing: replace, label: label, revocations: revocations)
             }
             defer { writer.abandon() }
-            let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
-            if endpoint == nil {
-                try Self.checkIsComplete(built, of: node, try await client.status(of: node))
-            } else if let status = try? await client.status(of: node) {
-                Self.warnIfIncomplete(built, status)
-            }
+            let built =
+                endpoint == nil
+                ? try await completeSnapshot(of: node, leadingIn: status.term, client)
+                : try await anySnapshot(of: node, client)
             return try await Self.copy(
                 SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
         }
@@ -81,17 +80,30 @@ struct SnapshotSave: AsyncParsableCommand {
         }
     }
 
-    /// A leader has every acknowledged write only once it has applied an entry of its own term, and only while it leads.
-    private static func checkIsComplete(_ built: SnapshotSummary, of node: String, _ status: MemberStatus) throws {
-        guard status.role != "leader" || status.term != built.last.term else { return }
-        let reason =
-            status.role == "leader"
-            ? "has committed nothing as the leader yet; if `raft member copies` waits for a lost zone, lower it"
-            : "is no longer the leader"
+    private func completeSnapshot(
+        of node: String, leadingIn term: Term, _ client: AdminClient
+    ) async throws(RaftClientError) -> SnapshotSummary {
+        let reason: String
+        do throws(RaftClientError) {
+            let built = try await client.triggerSnapshot(
+                onceServing: node, mustBeComplete: true, timeout: options.timeout.duration)
+            // A leader before 0.7.0 answers even if it has not applied what its predecessor has acknowledged.
+            if built.last.term >= term { return built }
+            reason = "\(node) has committed nothing as the leader yet"
+        } catch {
+            guard error.code == .unavailable else { throw error }
+            reason = error.message
+        }
         throw RaftClientError(
             .unavailable,
-            "nothing was saved, because the snapshot could lack acknowledged writes: \(node) \(reason). Try again, or save the state of one node with --endpoint"
+            "nothing was saved: \(reason). Try again, lower `raft member copies` if it waits for a lost zone, or save the state of one node with --endpoint"
         )
+    }
+
+    private func anySnapshot(of node: String, _ client: AdminClient) async throws(RaftClientError) -> SnapshotSummary {
+        let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
+        if let status = try? await client.status(of: node) { Self.warnIfIncomplete(built, status) }
+        return built
     }
 
     private static func warnIfIncomplete(_ built: SnapshotSummary, _ status: MemberStatus) {

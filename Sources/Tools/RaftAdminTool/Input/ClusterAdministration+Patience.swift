@@ -48,7 +48,9 @@ extension ClusterAdministration {
     }
 
     /// Builds a snapshot at a node. Waits for one that has just started and catches up, for half of the time.
-    func triggerSnapshot(onceServing node: String, timeout: Duration) async throws(RaftClientError) -> SnapshotSummary {
+    func triggerSnapshot(
+        onceServing node: String, mustBeComplete: Bool = false, timeout: Duration
+    ) async throws(RaftClientError) -> SnapshotSummary {
         let begin = ContinuousClock.now
         var patience: Duration { timeout / 2 - (.now - begin) }
         while patience > .zero, !Task.isCancelled,
@@ -56,7 +58,8 @@ extension ClusterAdministration {
         {
             try? await Task.sleep(for: .milliseconds(50))
         }
-        return try await triggerSnapshot(of: node, timeout: timeout / 2 + max(patience, .zero))
+        let request = TriggerSnapshotRequest(mustBeComplete: mustBeComplete)
+        return try await triggerSnapshot(request, of: node, timeout: timeout / 2 + max(patience, .zero))
     }
 
     /// Returns false if another attempt would have so little time that its error would hide the real one.
