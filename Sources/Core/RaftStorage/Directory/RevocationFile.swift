@@ -47,18 +47,25 @@ package struct RevocationFile: Sendable {
     /// Leaves the copy alone, which may know more.
     func writeOwn(_ bytes: [UInt8]) throws(RaftError) { try fileSystem.replace(path, with: bytes) }
 
-    /// Gives the contents to the directory into which this one was recovered.
+    /// Gives the revocations of some members to the directory in which a recovery continues their cluster.
     ///
-    /// - Parameter others: the directories of other members, which may have heard of later revocations.
-    func pass(to successor: String, adding others: [String]) throws(RaftError) {
-        var parts = try fileSystem.kind(of: path) == .file ? [read()] : []
-        for other in others {
-            let bytes = RevocationFile(kind, in: other, fileSystem: fileSystem).read()
-            if !bytes.isEmpty, !parts.contains(bytes) { parts.append(bytes) }
+    /// - Parameter isUnborn: whether that directory has to stay empty, so that only its copy can be written.
+    static func pass(
+        from members: [String], to successor: String, isUnborn: Bool = false, _ fileSystem: any FileSystem
+    ) throws(RaftError) {
+        for kind in Kind.allCases {
+            let target = RevocationFile(kind, in: successor, fileSystem: fileSystem)
+            let path = isUnborn ? target.copyPath : target.path
+            // An interrupted recovery may have passed on more than these members know.
+            var parts = [target.read(path)].filter { !$0.isEmpty }
+            let knownCount = parts.count
+            for member in members {
+                let bytes = RevocationFile(kind, in: member, fileSystem: fileSystem).read()
+                if !bytes.isEmpty, !parts.contains(bytes) { parts.append(bytes) }
+            }
+            guard parts.count > knownCount else { continue }
+            try fileSystem.replace(path, with: Array(parts.joined(separator: [UInt8(ascii: "\n")])))
         }
-        guard !parts.isEmpty else { return }
-        let joined = Array(parts.joined(separator: [UInt8(ascii: "\n")]))
-        try RevocationFile(kind, in: successor, fileSystem: fileSystem).writeOwn(joined)
     }
 
     private func read(_ path: String) -> [UInt8] { (try? contents(of: path)) ?? [] }

@@ -116,12 +116,7 @@ public final class OfflineLog: LogStore {
     public var shortage: RaftError? { nil }
 
     /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
-    ///
-    /// - Parameter compared: the directories of other members, whose revocations the successor gets too.
-    func retire(to successor: String, comparing compared: [String] = []) throws(RaftError) {
-        for kind in RevocationFile.Kind.allCases {
-            try RevocationFile(kind, in: path, fileSystem: fileSystem).pass(to: successor, adding: compared)
-        }
+    func retire(to successor: String) throws(RaftError) {
         try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
     }
 

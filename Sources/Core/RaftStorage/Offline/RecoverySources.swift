@@ -8,19 +8,25 @@ struct RecoverySources: Sendable {
     private(set) var damaged: Set<NodeID> = []
     /// What the operator should know about damage.
     private(set) var notes: [String] = []
-    /// The directories of the other members, whole or damaged.
-    private(set) var comparedPaths: [String] = []
     private var isEndDamaged = false
     private let compared: [OfflineLog]
     /// An ``OfflineDirectory`` releases its lock when it is dropped.
     private var whole: [OfflineDirectory] = []
+
+    /// The directories that have the members' revocations. These stay behind when a member sets its data aside.
+    var pathsOfRevocations: [String] {
+        ([source.path] + compared.map(\.path)).map { path in
+            guard Self.isSetAside(path) else { return path }
+            let member = path.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
+            return member.isEmpty ? "." : member.joined(separator: "/")
+        }
+    }
 
     static func open(
         _ data: String, comparing paths: [String], acceptsLoss: Bool = false, fileSystem: any FileSystem
     ) throws(RaftError) -> RecoverySources {
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
         var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
-        sources.comparedPaths = paths
         let survivor = sources.source.survivor
         // The plan refuses a witness that the cluster has recorded.
         if !survivor.configuration.isWitness(survivor.node), sources.source.manifests.first?.unfitnessAsBackup != nil {
@@ -99,6 +105,10 @@ struct RecoverySources: Sendable {
         var copies: [SalvagedDirectory] = []
         for path in paths { copies.append(try SalvagedDirectory(path, fileSystem: fileSystem)) }
         let filled = try FilledLog.longest(of: own, from: copies)
+        let namesakes = copies.filter { $0.log.identity.cluster == own.log.identity.cluster }
+        if let other = namesakes.first(where: { $0.sharesHistory(with: own) == false }) {
+            throw RecoveryPlan.refusal(ofGenerationsOf: own.node, and: other.node, ending: own.last, and: other.last)
+        }
         source = try OfflineDirectory(own, filled)
         compared = copies.map(\.log)
         (notes, isEndDamaged) = (filled.borrowed, own.isEndDamaged)

@@ -119,13 +119,18 @@ struct SalvagedDirectory {
         }
         guard snapshots.allSatisfy({ $0.manifest.unfitnessAsBackup == nil }) else { return false }
         guard !isWitness, log.identity.cluster == other.log.identity.cluster else { return false }
+        return sharesHistory(with: other) ?? (knows(other.log.identity) || other.knows(log.identity))
+    }
+
+    /// Nil if what is intact does not say.
+    func sharesHistory(with other: SalvagedDirectory) -> Bool? {
         if let own = snapshots.first?.manifest.bootstrap, let theirs = other.snapshots.first?.manifest.bootstrap,
             own != theirs
         {
             return false
         }
-        if let own = peers?.incarnation(of: 0), let theirs = other.peers?.incarnation(of: 0) { return own == theirs }
-        return knows(other.log.identity) || other.knows(log.identity)
+        guard let own = peers?.incarnation(of: 0), let theirs = other.peers?.incarnation(of: 0) else { return nil }
+        return own == theirs
     }
 
     private func knows(_ member: Identity) -> Bool {

@@ -116,7 +116,9 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
 
     func run() throws {
         let isFinished: Bool
-        do throws(RaftError) { isFinished = try OfflineRecovery.finish(data: options.data, into: into) } catch {
+        do throws(RaftError) {
+            isFinished = try OfflineRecovery.finish(data: options.data, into: into, isDrill: options.drill)
+        } catch {
             throw Failure(error)
         }
         if isFinished {
@@ -131,7 +133,7 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         try Console.out(RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes).text)
         try confirm(plan.survivor.cluster)
         guard isKeyValue else {
-            return try order(for: plan.survivor.node, copies: recovery.damageNotes.isEmpty ? [] : options.compare)
+            return try order(recovery)
         }
         let progress = ProgressLine()
         do throws(RaftError) {
@@ -156,13 +158,20 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
             """, orExitWith: .unwritten)
     }
 
-    private func order(for node: NodeID, copies: [String]) throws {
+    private func order(_ recovery: OfflineRecovery) throws {
+        let node = recovery.plan.survivor.node
+        let copies = recovery.damageNotes.isEmpty ? [] : options.compare
         var order = RecoveryOrder(
             from: PlainFile.absolute(options.data), into: PlainFile.absolute(into), address: options.address,
             copies: copies.map(PlainFile.absolute), acceptsLoss: options.acceptLoss)
         order.succession = options.generation.succession(
             supersedesSource: !options.drill, isDrill: options.drill, isKeyValue: false)
-        do throws(RaftError) { try order.write() } catch { throw Failure(error) }
+        do throws(RaftError) {
+            try recovery.keepRevocations(beside: into)
+            try order.write()
+        } catch {
+            throw Failure(error)
+        }
         try Console.out(
             """
             \(options.data) holds a program's own state machine. Start that program as node \(node), alone, on the directory \(into): it completes the recovery, as \(order.path) says.

@@ -81,18 +81,76 @@ struct OfflineRecoveryTests {
         #expect(try contents.all() == expected, "\(comment)")
     }
 
-    @Test("The new directory gets the revocations that only a compared member has heard of")
-    func comparedRevocations() throws {
+    /// Two survivors of five members, each of which has heard of revocations that the other has missed.
+    private static func diskWithRevocations() throws -> SimulatedFileSystem {
         let disk = SimulatedFileSystem()
         let five = try ClusterConfiguration(voters: (1...5).map { .init(id: NodeID($0), address: "host\($0):1") })
-        try Self.prepare(disk, members: five)
-        try Self.prepare(disk, "/other", node: 2, members: five)
-        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
+        try prepare(disk, members: five)
+        try prepare(disk, "/other", node: 2, members: five)
+        try RevocationFile(.serials, in: old, fileSystem: disk).write([3])
         try RevocationFile(.serials, in: "/other", fileSystem: disk).write([4])
         try RevocationFile(in: "/other", fileSystem: disk).write([1, 2])
-        try Self.apply(Self.recovery(disk, comparing: ["/other"]))
-        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3, UInt8(ascii: "\n"), 4])
-        #expect(RevocationFile(in: Self.new, fileSystem: disk).read() == [1, 2])
+        return disk
+    }
+
+    private static func expectRevocations(_ disk: SimulatedFileSystem, _ comment: Comment? = nil) {
+        #expect(Set(RevocationFile(.serials, in: new, fileSystem: disk).read()).isSuperset(of: [3, 4]), comment)
+        #expect(RevocationFile(in: new, fileSystem: disk).read().suffix(2) == [1, 2], comment)
+    }
+
+    @Test("The new directory has the revocations of all compared members, wherever the recovery is interrupted")
+    func comparedRevocations() throws {
+        for moment in 0... {
+            let disk = try Self.diskWithRevocations()
+            let recovery = try Self.recovery(disk, comparing: ["/other"])
+            disk.stop(afterChanges: moment)
+            let hasEnded = (try? Self.apply(recovery)) != nil
+            recovery.close()
+            disk.killProcess()
+            guard case .ours = try DataDirectory.contents(of: Self.new, fileSystem: disk) else { continue }
+            Self.expectRevocations(disk, "after \(moment) changes")
+            #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
+            Self.expectRevocations(disk, "finished after \(moment) changes")
+            if hasEnded { break }
+        }
+    }
+
+    @Test("A recovery from data that was set aside has the revocations of its member")
+    func revocationsOfSetAsideData() throws {
+        let disk = SimulatedFileSystem()
+        try Self.prepare(disk, "/member/damaged/7")
+        try RevocationFile(.serials, in: "/member", fileSystem: disk).write([3])
+        var generator = SeededGenerator(seed: 9)
+        try Self.apply(OfflineRecovery(data: "/member/damaged/7/", fileSystem: disk, using: &generator))
+        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
+    }
+
+    @Test("A drill from a copy is not taken for an interrupted recovery of the original")
+    func earlierDrill() throws {
+        let disk = SimulatedFileSystem()
+        try Self.prepare(disk)
+        var drill = Succession(supersedesSource: false)
+        drill.isDrill = true
+        var generator = SeededGenerator(seed: 9)
+        let recovery = try OfflineRecovery(
+            data: Self.old, gap: 10, succession: drill, fileSystem: disk, using: &generator)
+        try Self.apply(recovery)
+        recovery.close()
+        // Without this mark, the directory equals the original from which it was copied.
+        try disk.remove("/data/recovered")
+        #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
+        #expect(disk.contents(of: "/data/recovered") == nil)
+        #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, isDrill: true, fileSystem: disk))
+    }
+
+    @Test("A program that completes the recovery later has the revocations of the compared members")
+    func revocationsForProgram() throws {
+        let disk = try Self.diskWithRevocations()
+        let ordered = try Self.recovery(disk, comparing: ["/other"])
+        try ordered.keepRevocations(beside: Self.new)
+        ordered.close()
+        try Self.apply(Self.recovery(disk))
+        Self.expectRevocations(disk)
     }
 
     @Test(

@@ -60,6 +60,10 @@ public struct RecoveryPlan: Hashable, Sendable {
             guard other.cluster == survivor.cluster else {
                 throw refuse("node \(other.node) is of cluster \(other.cluster), node \(me) of \(survivor.cluster)")
             }
+            // Terms say nothing across generations: a superseded one may have held more elections than its successor.
+            if let own = survivor.generation, let theirs = other.generation, own != theirs {
+                throw Self.refusal(ofGenerationsOf: me, and: other.node, ending: survivor.last, and: other.last)
+            }
             guard other.node != me, !others[..<position].contains(where: { $0.node == other.node }) else {
                 throw refuse("two of the directories belong to node \(other.node); give one directory per member")
             }
@@ -86,13 +90,15 @@ public struct RecoveryPlan: Hashable, Sendable {
         guard !old.isRemoved(me, survivor.incarnation) else {
             throw refuse("node \(me) was removed from the cluster, which continued without it")
         }
-        if canStart, old.isSoleVoter(me) {
+        // A drill runs on copies, beside a cluster that still has its quorum.
+        let needsLostQuorum = succession?.isDrill != true
+        if needsLostQuorum, canStart, old.isSoleVoter(me) {
             throw refuse("node \(me) is the only voter of its cluster and needs no other member; start it")
         }
         let present = ((canStart ? [survivor] : []) + others.filter { !damaged.contains($0.node) }).filter { one in
             old.member(one.node).map { $0.incarnation == nil || $0.incarnation == one.incarnation } ?? false
         }.map(\.node)
-        if VoterQuorum(old).isReached(where: present.contains) {
+        if needsLostQuorum, VoterQuorum(old).isReached(where: present.contains) {
             throw refuse(
                 "nodes \(present.sorted()) are a majority of the voters \(old.voters): the quorum is not lost; start them"
             )
@@ -127,6 +133,15 @@ public struct RecoveryPlan: Hashable, Sendable {
             removed: removed.limited(to: ClusterConfiguration.maximumRemovedCount), leaseWindow: old.leaseWindow,
             policy: old.policy.versions
         ).continuing(nil)
+    }
+
+    package static func refusal(
+        ofGenerationsOf node: NodeID, and other: NodeID, ending last: LogID, and otherLast: LogID
+    ) -> RaftError {
+        RaftError(
+            .invalidConfiguration,
+            "recovery refused: nodes \(node) and \(other) are of different generations, whose logs end at \(last) and \(otherLast). A restore or a recovery begins a new generation at a far higher index. Name only the directories of the one that is to continue"
+        )
     }
 
     /// Returns the members that were removed earlier, then all members of the old cluster, with their incarnations as

@@ -51,6 +51,29 @@ struct RecoveryPlanTests {
         #expect(try Self.plan(try Self.survivor(1, last: LogID(term: 9, index: 20))).id.term == 10)
     }
 
+    @Test("A drill needs no lost quorum, so a sole voter can have one")
+    func drillOfSoleVoter() throws {
+        var drill = Succession(supersedesSource: false)
+        drill.isDrill = true
+        let plan = try RecoveryPlan(
+            of: Self.survivor(1, voters: [1]), incarnation: Incarnation(rawValue: 999), mark: 77, gap: nil,
+            succession: drill)
+        #expect(Succession.isDrill(plan.mark))
+    }
+
+    @Test("Directories of two generations are not compared, whichever has the higher term")
+    func generations() throws {
+        var restored = try Self.survivor(1, last: LogID(term: 3, index: 3_000_000_000_000))
+        var superseded = try Self.survivor(2, last: LogID(term: 5, index: 11))
+        restored.generation = 8
+        superseded.generation = 7
+        for (survivor, other) in [(restored, superseded), (superseded, restored)] {
+            Self.expectRefusal("are of different generations") { () throws(RaftError) in
+                try Self.plan(survivor, [other])
+            }
+        }
+    }
+
     @Test("All old members are remembered as removed, including the survivor's old incarnation")
     func removed() throws {
         var survivor = try Self.survivor(1)
