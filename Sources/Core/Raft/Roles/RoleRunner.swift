@@ -131,8 +131,9 @@ final class RoleRunner<Rules: RoleRules> {
         }
         status.update(state, role: role)
         rules.report(into: &status, withPeers: withPeers, state)
+        let sharedDeadline = earliest(state.handedOver.deadline, state.snapshots.retryTime(after: state.now))
         return RoleReport(
-            deadline: earliest(rules.deadline(state), state.handedOver.deadline),
+            deadline: earliest(rules.deadline(state), sharedDeadline),
             configurationID: state.membership.currentID, clusterGenerationID: state.membership.clusterGenerationID,
             history: state.history, leader: state.leader, lastLeaderContact: state.lastLeaderContact,
             unawaitedOrder: state.mayApplyLater ? state.applyOrdered : nil, areWritesUnawaited: areWritesUnawaited)

@@ -45,6 +45,12 @@ struct SnapshotState: Sendable {
     var isWanted: Bool { !requests.isEmpty || damaged != nil }
     func mayBegin(_ now: Instant) -> Bool { building == nil && (notBefore.map { now >= $0 } ?? true) }
 
+    /// When the pause after a failure ends, if a snapshot is wanted. A resting group would have no other step then.
+    func retryTime(after now: Instant) -> Instant? {
+        guard let notBefore, notBefore > now, isWanted else { return nil }
+        return notBefore
+    }
+
     /// Requests a snapshot that includes everything through `index`, which has been or will be applied.
     mutating func request(_ call: PendingSnapshot, through index: LogIndex) {
         requests.append(call)

@@ -125,6 +125,18 @@ struct SnapshottingTests {
         #expect(desk.step([.durable(WriteID(rawValue: 0))]).acts == [.buildSnapshot])
     }
 
+    @Test("A caller that asks during the pause after a failure gets a step when it ends")
+    func retryTime() throws {
+        let desk = follower()
+        desk.step([.triggerSnapshot(PendingSnapshot { _ in })])
+        desk.step([.snapshotFailed(try #require(desk.state.snapshots.building), RaftError(.storage, "no space"))])
+        #expect(desk.state.snapshots.retryTime(after: desk.now) == nil)
+        #expect(desk.step([.triggerSnapshot(PendingSnapshot { _ in })]).acts == [])
+        desk.now = try #require(desk.state.snapshots.retryTime(after: desk.now))
+        #expect(desk.step([.tick]).acts == [.buildSnapshot])
+        #expect(desk.state.snapshots.retryTime(after: desk.now) == nil)
+    }
+
     @Test("An unreadable snapshot is replaced by a new one of the same state")
     func unreadable() throws {
         let desk = follower()
