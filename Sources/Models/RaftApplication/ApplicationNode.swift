@@ -214,6 +214,9 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     @discardableResult
     package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
 
+    /// Offers the performer the effects that it has refused again.
+    package func resumeEffects() { duties.resumeEffects() }
+
     /// Without one, only a node that holds all actors delivers their messages.
     package func setTransport(_ transport: any BatchTransport) {
         duties.receiver?.transport = transport

@@ -71,6 +71,26 @@ private struct FilledPurse: ReplicatedActor {
     var bonus: Int? = 20
 }
 
+/// Has one attempt for its effect.
+private struct Mailer: ReplicatedActor {
+    static let kind = "mailer"
+    static let messages: [any ActorMessage<Self>.Type] = [Mail.self]
+    typealias Effect = String
+    static func limits(of effect: String) -> EffectLimits { EffectLimits(maximumAttempts: 1) }
+
+    struct Mail: ActorMessage {
+        static let name = "mail"
+        func apply(to mailer: inout Mailer, in context: inout Mailer.Context) { context.request("hello") }
+    }
+}
+
+private enum Office: ActorService {
+    static let actors: [any ReplicatedActor.Type] = [Purse.self, Mailer.self]
+    static let groupCount = 1
+    static let replicaCount = 1
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
 private enum Town<Kind: ReplicatedActor>: ActorService {
     static var actors: [any ReplicatedActor.Type] { [Kind.self] }
     static var groupCount: Int { 2 }
@@ -169,6 +189,44 @@ struct ActorHostTests {
                     try await client.actor(Purse.self, "fund").until(Coins(), within: patience) { $0 == ids.count }
                 }
             }
+        }
+    }
+
+    @Test("An effect waits for the handler of its kind, and uses up no attempts while only other kinds have one")
+    func lateHandler() async throws {
+        try await host(Office.self) { host in
+            let attempts = AsyncStream.makeStream(of: Int.self)
+            host.onEffect(of: Purse.self) { _, _, _, attempt in attempts.continuation.yield(attempt.number) }
+            try await host.actor(Mailer.self, "m").send(Mailer.Mail(), timeout: patience)
+            // The group starts its effects in order, so the mail has had its turn once this one runs.
+            _ = try await host.actor(Purse.self, "p").send(Promise(receiver: "fund"), timeout: patience)
+            var numbers = attempts.stream.makeAsyncIterator()
+            #expect(await numbers.next() == 1)
+            host.onEffect(of: Mailer.self) { _, _, _, attempt in attempts.continuation.yield(attempt.number) }
+            #expect(await numbers.next() == 1)
+        }
+    }
+
+    @Test("A host that stops gives up no effect, however long another one takes to end")
+    func stopDuringEffects() async throws {
+        let begun = AsyncStream.makeStream(of: String.self)
+        try await host(Office.self) { host in
+            host.onEffect(of: Mailer.self) { _, _, _, _ in
+                begun.continuation.yield(Mailer.kind)
+                try await Task.sleep(for: .seconds(9000))
+            }
+            host.onEffect(of: Purse.self) { _, _, _, _ in
+                begun.continuation.yield(Purse.kind)
+                try? await Task.sleep(for: .seconds(9000))
+                usleep(1_000_000)
+            }
+            try await host.actor(Mailer.self, "m").send(Mailer.Mail(), timeout: patience)
+            _ = try await host.actor(Purse.self, "p").send(Promise(receiver: "fund"), timeout: patience)
+            for await _ in begun.stream.prefix(2) {}
+        }
+        try await host(Office.self) { host in
+            host.onEffect(of: Mailer.self) { _, _, _, _ in begun.continuation.yield(Mailer.kind) }
+            #expect(await begun.stream.first { _ in true } == Mailer.kind)
         }
     }
 

@@ -34,7 +34,9 @@ extension ApplicationNode {
         guard setPerformer(runner.performer(on: raft, perform)) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
         }
-        defer { setPerformer(nil) }
-        await runner.run { try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } } }
+        await runner.run {
+            try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } }
+            setPerformer(nil)
+        }
     }
 }

@@ -56,6 +56,9 @@ package struct EffectRunner: Sendable {
     }
 
     /// Runs attempts until `body` returns. Then it cancels them, and gives them a moment to end. Call it once.
+    ///
+    /// `body` must end by taking the performers from their nodes. Otherwise a leader would count the cancelled attempts and
+    /// the refused ones, and give up effects because the program stops.
     package func run(during body: () async -> Void) async {
         let (ends, end) = AsyncStream.makeStream(of: Void.self)
         // Not a child task: an attempt that ignores its cancellation would keep the program from ending.

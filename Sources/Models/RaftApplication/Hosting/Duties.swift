@@ -9,6 +9,8 @@ package struct EffectPerformer<Effect>: Sendable {
     /// Begins an attempt, and reports its end: with an error, or nil if it is done.
     package var perform:
         @Sendable (Effect, EffectID, EffectAttempt, _ ended: @escaping @Sendable ((any Error)?) -> Void) -> Void
+    /// Why an effect has to wait until ``ApplicationNode/resumeEffects()``; nil if it can be attempted.
+    package var refusal: @Sendable (Effect) -> RaftError? = { _ in nil }
 
     package init(
         maximumConcurrent: Int, timeout: Duration = .seconds(60),
@@ -35,6 +37,8 @@ final class Duties<Machine: Application>: Sendable {
         var isLooking = false
         var awaitsPerformer = false
         var performer: EffectPerformer<Machine.Effect>?
+        /// Whether the performer may now accept effects that it has refused.
+        var resumesEffects = false
         var counts = (timers: 0, held: 0, effects: 0)
         var failureCount = 0
         /// The `ReplicaTraps.holdsRevision` that the rules and `timerHolds` have followed.
@@ -131,6 +135,12 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
+    /// The next look resumes them, so that an effect which the current look is about to hold is not missed.
+    func resumeEffects() {
+        state.withLock { $0.resumesEffects = true }
+        lookSoon()
+    }
+
     /// Waits for the entries of earlier leaders, which may say that effects are done.
     private func catchUp(_ term: Term) {
         guard state.withLock({ $0.term == term }) else { return }
@@ -194,6 +204,7 @@ final class Duties<Machine: Application>: Sendable {
         guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
         let traps = node?.traps
         let timerHolds = context.timerHolds(adding: traps.map(followHolds))
+        state.withLock { if exchange(&$0.resumesEffects, with: false) { $0.rules?.resumeHeld() } }
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {
@@ -300,6 +311,10 @@ final class Duties<Machine: Application>: Sendable {
         _ attempt: DutyRules.Attempt, of effect: Machine.Effect, as which: EffectAttempt,
         by performer: EffectPerformer<Machine.Effect>
     ) {
+        if let refusal = performer.refusal(effect) {
+            if isTimeToWarn(loop.now) { logger.warning("effect \(attempt.id) waits: \(refusal.message)") }
+            return hold(attempt.id, because: refusal, in: which.term)
+        }
         let traps = node?.traps
         let mark: ReplicaTraps.EffectMark?
         do { mark = try traps?.begin(effect: TrapSubject(effect: effect, attempt.id, of: Machine.self)) } catch {

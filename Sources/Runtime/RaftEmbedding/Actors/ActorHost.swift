@@ -69,6 +69,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
         }
         handlers.withLock { $0[type.kind] = handler }
         withoutHandlers.continuation.finish()
+        application.resumeEffects()
     }
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
@@ -85,14 +86,20 @@ public final class ActorHost<Service: ActorService>: Sendable {
         defer { handlers.withLock { $0 = [:] } }
         for await _ in withoutHandlers.stream {}
         guard !Task.isCancelled else { return }
-        try await application.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout) {
-            [handlers] _, effect, id, attempt in
+        try await application.performEffects(
+            maximumConcurrent: maximumConcurrent, timeout: timeout,
+            refusal: { [handlers] effect in
+                handlers.withLock { $0[effect.kind] == nil } ? Self.missingHandler(of: effect.kind) : nil
+            }
+        ) { [handlers] _, effect, id, attempt in
             guard let handler = handlers.withLock({ $0[effect.kind] }) else {
-                throw RaftError(
-                    .invalidConfiguration,
-                    "nothing does the effects of \(effect.kind); call onEffect(of:) on every host")
+                throw Self.missingHandler(of: effect.kind)
             }
             try await handler.perform(effect, id, attempt)
         }
+    }
+
+    private static func missingHandler(of kind: String) -> RaftError {
+        RaftError(.invalidConfiguration, "nothing does the effects of \(kind); call onEffect(of:) on every host")
     }
 }

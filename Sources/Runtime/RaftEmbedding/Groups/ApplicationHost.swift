@@ -3,6 +3,7 @@
 public final class ApplicationHost<Machine: Application>: Sendable {
     private struct Effects {
         let runner: EffectRunner
+        let refusal: @Sendable (Machine.Effect) -> RaftError?
         let perform: @Sendable (String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     }
 
@@ -56,16 +57,30 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
         _ perform: @escaping @Sendable (_ group: String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) async throws(RaftError) {
+        try await performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, refusal: { _ in nil }, perform)
+    }
+
+    /// - Parameter refusal: why an effect has to wait until ``resumeEffects()``. Waiting uses up no attempts.
+    func performEffects(
+        maximumConcurrent: Int, timeout: Duration, refusal: @escaping @Sendable (Machine.Effect) -> RaftError?,
+        _ perform: @escaping @Sendable (_ group: String, Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    ) async throws(RaftError) {
         let router = raft.client.client
         let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout, executor: router.executor)
         {
             [clock = router.clock] in try await clock.waitOut($0)
         }
-        guard set(Effects(runner: runner, perform: perform)) else {
+        guard set(Effects(runner: runner, refusal: refusal, perform: perform)) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this host; call it once")
         }
-        await runner.run { try? await raft.wait { _ in } }
-        _ = set(nil)
+        await runner.run {
+            try? await raft.wait { _ in }
+            _ = set(nil)
+        }
+    }
+
+    func resumeEffects() {
+        for node in replicas.all.valuesByKey { node.resumeEffects() }
     }
 
     /// - Returns: false if others are set already.
@@ -80,7 +95,9 @@ public final class ApplicationHost<Machine: Application>: Sendable {
 
     private static func give(_ effects: Effects?, to node: ApplicationNode<Machine>, of name: String) {
         let performer: EffectPerformer<Machine.Effect>? = effects.map { effects in
-            effects.runner.performer(on: node.raft) { try await effects.perform(name, $0, $1, $2) }
+            var performer = effects.runner.performer(on: node.raft) { try await effects.perform(name, $0, $1, $2) }
+            performer.refusal = effects.refusal
+            return performer
         }
         node.setPerformer(performer)
     }
