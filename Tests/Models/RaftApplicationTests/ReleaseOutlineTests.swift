@@ -54,6 +54,23 @@ private struct Talkative: Quota {
     }
 }
 
+private struct Mute: Quota {
+    static let messages: [any ActorMessage<Self>.Type] = []
+    var left = 100
+}
+
+private struct Reasoned: Quota {
+    static let messages: [any ActorMessage<Self>.Type] = [Use.self]
+    var left = 100
+
+    struct Use: ActorMessage {
+        static let name = "use"
+        var count: Int
+        var reason: String?
+        func apply(to quota: inout Reasoned) -> String { "done" }
+    }
+}
+
 private struct Limited: StateMachine, Codable {
     var limit: Int
     func apply(_ command: Reminders.Command, at id: LogID) {}
@@ -131,6 +148,18 @@ struct ReleaseOutlineTests {
         #expect(objections(FirstQuota.self, after: MigratedQuota.self) == "")
         #expect(outline(MigratedQuota.self).flaws(after: nil, hasData: false) == [])
         #expect(outline(FirstQuota.self).objections(to: [1, 2]) == nil)
+    }
+
+    @Test("A message that is new or has grown without a new version causes a warning")
+    func forgottenVersion() throws {
+        for earlier in [outline(Mute.self), outline(Talkative.self)] {
+            let found = try #require(outline(Reasoned.self).objections(to: earlier.encoded))
+            #expect(found.map(\.isDecisive) == [false])
+            #expect(found.allSatisfy { $0.text.hasPrefix("message use of quota is new or has grown") })
+        }
+        #expect(objections(Talkative.self, after: Reasoned.self) == "")
+        let raised = ReleaseOutline(application: ActorGroup<Quotas<Reasoned>>.self, initial: nil, version: 9, build: "")
+        #expect(raised.objections(to: outline(Mute.self).encoded) == [])
     }
 
     @Test("A flaw keeps only a program from starting that has not run with it")

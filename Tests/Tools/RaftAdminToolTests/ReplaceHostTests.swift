@@ -108,6 +108,20 @@ struct ReplaceHostTests {
         #expect(try obstacle { replica, _ in replica.durableZones = 2 }?.contains("copies in 2 zones") == true)
     }
 
+    @Test("In a group without a leader, a host whose replica has stopped may stop to get another build")
+    func stoppedReplicas() throws {
+        let answers = try ([1, 2, 3] as [NodeID]).map { id -> GroupTable.Answer in
+            var list = try host(id, ["a": [1, 2, 3]]).result.get()
+            list.replicas[0].leader = nil
+            list.replicas[0].role = id == 1 ? "candidate" : "stopped"
+            list.replicas[0].problem = id == 1 ? nil : "entry 10@2 is not a command that this node can decode"
+            return ("host:\(id)", .success(list))
+        }
+        let table = GroupTable(answers)
+        #expect(table.refusal(ofStopping: [2]) == nil)
+        #expect(table.refusal(ofStopping: [1]) == "group a: no leader")
+    }
+
     @Test("A group that is only just being created keeps no host from stopping")
     func passingGroups() {
         func table(_ name: String, on ids: [NodeID] = [1, 2, 3]) -> GroupTable {

@@ -189,7 +189,22 @@ package struct ReleaseOutline: @unchecked Sendable {
                 Objection(text: "in \(subject), \($0)", isDecisive: subject != Self.machine)
             }
         }
+        if other.version == record.version { found += messages.compactMap { forgottenVersion(of: $0, since: other) } }
         return found
+    }
+
+    /// Only a warning, because all hosts may be restarted together, or the version may not be in use yet.
+    private func forgottenVersion(of message: String, since other: Record) -> Objection? {
+        guard let own = record.storedShapes?[message], let earlierShapes = other.storedShapes else { return nil }
+        if let earlier = earlierShapes[message] {
+            let fits = ShapeComparison.obstacles(from: earlier, to: own, mayBeEarlier: false).isEmpty
+            let hasGrown = !ShapeComparison.obstacles(from: own, to: earlier, mayBeEarlier: false).isEmpty
+            guard fits, hasGrown else { return nil }
+        }
+        return Objection(
+            text:
+                "\(message) is new or has grown, but the version is still \(record.version), so it can stop the earlier build; raise `version`, unless that one is not in use yet",
+            isDecisive: false)
     }
 
     private func changesOfShape(of subject: String, since other: Record) -> [String] {

@@ -35,6 +35,9 @@ extension GroupTable {
             // A learner may hold the only copy in its zone.
             let needed = best.voters + (best.durableZones > 1 ? best.learners : [])
             guard !ids.isDisjoint(with: needed) else { return nil }
+            // A replica that has stopped adds nothing to its group, and may be waiting for the build that can run it.
+            let haveStopped = ids.allSatisfy { replicas[$0]?[best.group]?.role == NodeRole.stopped.rawValue }
+            if row.leader == nil, haveStopped { return nil }
             let members = needed.map { id in
                 Self.describe(id, lists.first { $0.host == id }, replicas[id]?[best.group], beside: best)
             }
