@@ -86,12 +86,11 @@ public final class ActorHost<Service: ActorService>: Sendable {
         defer { handlers.withLock { $0 = [:] } }
         for await _ in withoutHandlers.stream {}
         guard !Task.isCancelled else { return }
-        try await application.performEffects(
-            maximumConcurrent: maximumConcurrent, timeout: timeout,
-            refusal: { [handlers] effect in
-                handlers.withLock { $0[effect.kind] == nil } ? Self.missingHandler(of: effect.kind) : nil
-            }
-        ) { [handlers] _, effect, id, attempt in
+        let refusal: @Sendable (ActorGroup<Service>.Effect) -> RaftError? = { [handlers] effect in
+            handlers.withLock { $0[effect.kind] == nil } ? Self.missingHandler(of: effect.kind) : nil
+        }
+        try await application.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, refusal: refusal) {
+            [handlers] _, effect, id, attempt in
             guard let handler = handlers.withLock({ $0[effect.kind] }) else {
                 throw Self.missingHandler(of: effect.kind)
             }
