@@ -182,6 +182,8 @@ package struct DamagedData: Sendable {
             try moveAll()
             try rename(moving, to: moved)
         }
+        // An operator may take the old data elsewhere for a recovery. A full disk must not prevent the rejoin.
+        try? RevocationFile.pass(from: [directory], to: moved, fileSystem)
         if try !exists(DataDirectory.identityPath(directory)) {
             try create(Incarnation(rawValue: .random(in: 1..<UInt64.max, using: &generator)), lock)
         }

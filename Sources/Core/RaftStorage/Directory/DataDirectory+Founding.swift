@@ -5,6 +5,7 @@ internal import Raft
 
 extension DataDirectory {
     static func unfinishedPath(_ path: String) -> String { path + "/unfinished" }
+    static func retiringPath(_ path: String) -> String { path + "/retiring" }
     static func recoveredPath(_ path: String) -> String { path + "/recovered" }
 
     /// Creates a data directory whose log begins after a snapshot.

@@ -47,7 +47,7 @@ package struct RevocationFile: Sendable {
     /// Leaves the copy alone, which may know more.
     func writeOwn(_ bytes: [UInt8]) throws(RaftError) { try fileSystem.replace(path, with: bytes) }
 
-    /// Gives the revocations of some members to the directory in which a recovery continues their cluster.
+    /// Gives the revocations of some members to another directory, such as the one in which a recovery continues their cluster.
     ///
     /// - Parameter isUnborn: whether that directory has to stay empty, so that only its copy can be written.
     static func pass(
@@ -56,7 +56,7 @@ package struct RevocationFile: Sendable {
         for kind in Kind.allCases {
             let target = RevocationFile(kind, in: successor, fileSystem: fileSystem)
             let path = isUnborn ? target.copyPath : target.path
-            // An interrupted recovery may have passed on more than these members know.
+            // The file may already know more than these members.
             var parts = [target.read(path)].filter { !$0.isEmpty }
             let knownCount = parts.count
             for member in members {

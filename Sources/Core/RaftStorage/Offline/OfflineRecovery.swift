@@ -100,6 +100,7 @@ public final class OfflineRecovery: Sendable {
         ) { snapshots throws(RaftError) in
             // A node can start on the new directory as soon as it is complete, so these must be there by then.
             try RevocationFile.pass(from: sources.pathsOfRevocations, to: path, source.fileSystem)
+            try source.fileSystem.replace(DataDirectory.retiringPath(path), with: Array((source.path + "\n").utf8))
             let made: Machine
             do { made = try machine() } catch {
                 throw RaftError(error, or: .stateMachine)
@@ -119,6 +120,12 @@ public final class OfflineRecovery: Sendable {
         }
         directory.close()
         try source.log.retire(to: path)
+        try Self.endRetiring(path, source.fileSystem)
+    }
+
+    private static func endRetiring(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+        try fileSystem.remove(DataDirectory.retiringPath(path))
+        try fileSystem.syncDirectory(path)
     }
 
     /// Keeps the revocations of all members beside a directory that their program will recover into later. The compared
@@ -143,40 +150,23 @@ public final class OfflineRecovery: Sendable {
     public static func finish(
         data: String, into path: String, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
-        try finish(data: data, into: path, isDrill: false, fileSystem: fileSystem)
-    }
-
-    /// - Parameter isDrill: whether the caller asks for a drill. One that was made from a copy of `data` has the same
-    ///   origin as a recovery, but may have much older data.
-    package static func finish(
-        data: String, into path: String, isDrill: Bool, fileSystem: any FileSystem = POSIXFileSystem()
-    ) throws(RaftError) -> Bool {
         let (data, path) = (withoutTrailingSlashes(data), withoutTrailingSlashes(path))
         guard case .ours(let old) = try DataDirectory.contents(of: data, fileSystem: fileSystem),
             case .ours(let new) = try DataDirectory.contents(of: path, fileSystem: fileSystem),
             old.cluster == new.cluster, old.node == new.node, old.incarnation != new.incarnation
         else { return false }
         let earlier = ClusterConfiguration.Removed(id: old.node, incarnation: old.incarnation)
-        func manifests(in path: String) throws(RaftError) -> [SnapshotManifest] {
-            try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem).compactMap {
-                try? $0.manifest.get()
-            }
+        let isIts = try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem).contains { found in
+            (try? found.manifest.get())?.configuration.removed.contains(earlier) == true
         }
-        guard let result = try manifests(in: path).first(where: { $0.configuration.removed.contains(earlier) }) else {
-            return false
-        }
-        if result.bootstrap.map(Succession.isDrill) == true, !isDrill {
-            // A recovery of a drill is a drill too.
-            guard try manifests(in: data).contains(where: { $0.bootstrap.map(Succession.isDrill) == true }) else {
-                return false
-            }
-        }
+        guard isIts else { return false }
         let source = try OfflineLog(data, fileSystem: fileSystem)
         defer { source.close() }
-        guard try DataDirectory.successor(of: data, fileSystem) == nil else { return true }
-        // Releases before 0.7.0 passed these on only after the new directory was complete.
-        try RevocationFile.pass(from: [data], to: path, fileSystem)
-        try source.retire(to: path)
+        let isRetired = try DataDirectory.successor(of: data, fileSystem) != nil
+        // A finished recovery from a copy of `data`, such as a drill, has the same origin, but may have much older data.
+        guard try fileSystem.kind(of: DataDirectory.retiringPath(path)) != nil else { return isRetired }
+        if !isRetired { try source.retire(to: path) }
+        try endRetiring(path, fileSystem)
         return true
     }
 

@@ -91,7 +91,7 @@ package struct RecoveryOrder {
     )
         throws(RaftError)
     {
-        if try !OfflineRecovery.finish(data: source, into: directory, isDrill: succession.isDrill) {
+        if try !OfflineRecovery.finish(data: source, into: directory) {
             var generator = SystemRandomNumberGenerator()
             let recovery = try OfflineRecovery(
                 data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, succession: succession,

@@ -13,12 +13,12 @@ struct RecoverySources: Sendable {
     /// An ``OfflineDirectory`` releases its lock when it is dropped.
     private var whole: [OfflineDirectory] = []
 
-    /// The directories that have the members' revocations. These stay behind when a member sets its data aside.
+    /// The directories that have the members' revocations. A member that has set its data aside may have heard of more since.
     var pathsOfRevocations: [String] {
-        ([source.path] + compared.map(\.path)).map { path in
-            guard Self.isSetAside(path) else { return path }
+        ([source.path] + compared.map(\.path)).flatMap { path in
+            guard Self.isSetAside(path) else { return [path] }
             let member = path.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
-            return member.isEmpty ? "." : member.joined(separator: "/")
+            return [path, member.isEmpty ? "." : member.joined(separator: "/")]
         }
     }
 

@@ -116,9 +116,7 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
 
     func run() throws {
         let isFinished: Bool
-        do throws(RaftError) {
-            isFinished = try OfflineRecovery.finish(data: options.data, into: into, isDrill: options.drill)
-        } catch {
+        do throws(RaftError) { isFinished = try OfflineRecovery.finish(data: options.data, into: into) } catch {
             throw Failure(error)
         }
         if isFinished {
@@ -131,6 +129,11 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         defer { recovery.close() }
         let (plan, options) = (recovery.plan, options)
         try Console.out(RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes).text)
+        if options.drill, options.address == nil {
+            Console.error(
+                "the drill keeps this member's address, where clients of production would reach it; give it another with --address"
+            )
+        }
         try confirm(plan.survivor.cluster)
         guard isKeyValue else {
             return try order(recovery)

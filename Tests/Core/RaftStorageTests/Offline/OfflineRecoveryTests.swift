@@ -125,22 +125,17 @@ struct OfflineRecoveryTests {
         #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
     }
 
-    @Test("A drill from a copy is not taken for an interrupted recovery of the original")
-    func earlierDrill() throws {
+    @Test("A finished recovery from a copy is not taken for an interrupted recovery of the original")
+    func earlierRecovery() throws {
         let disk = SimulatedFileSystem()
         try Self.prepare(disk)
-        var drill = Succession(supersedesSource: false)
-        drill.isDrill = true
-        var generator = SeededGenerator(seed: 9)
-        let recovery = try OfflineRecovery(
-            data: Self.old, gap: 10, succession: drill, fileSystem: disk, using: &generator)
+        let recovery = try Self.recovery(disk)
         try Self.apply(recovery)
         recovery.close()
         // Without this mark, the directory equals the original from which it was copied.
         try disk.remove("/data/recovered")
         #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
         #expect(disk.contents(of: "/data/recovered") == nil)
-        #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, isDrill: true, fileSystem: disk))
     }
 
     @Test("A program that completes the recovery later has the revocations of the compared members")

@@ -51,6 +51,17 @@ struct DamagedDataTests {
         Issue.record("it never finished")
     }
 
+    @Test("The old data has the member's revocations, in case it is taken elsewhere for a recovery")
+    func revocations() throws {
+        let member = try Member()
+        try RevocationFile(.serials, in: "/data", fileSystem: member.files).write([3])
+        try member.begin()
+        try member.finish()
+        for directory in ["/data", "/data/damaged/7"] {
+            #expect(try RevocationFile(.serials, in: directory, fileSystem: member.files).readOwn() == [3])
+        }
+    }
+
     @Test("An old copy does not start again, until it is set aside")
     func outdated() throws {
         let member = try Member()
