@@ -214,5 +214,15 @@ struct RevocationTests {
                 && (isMarked ? status.contains("makes no backups: it belongs to a drill") : madeCount >= 2)
         }
         #expect(try isMarked ? backups() == original : backups().isStrictSuperset(of: original))
+
+        guard isMarked else { return }
+        // The context lists both addresses, and the drill has the higher term until production holds further elections.
+        try await cluster.start(1, data: "data-1")
+        try await eventually("production answers") {
+            try await cluster.run("status", "--context", "only-1.json").code == 0
+        }
+        let save = try await cluster.run("snapshot", "save", "saved")
+        let inspected = try await cluster.run("snapshot", "inspect", "saved")
+        #expect(save.errors.contains("is a drill") || save.code == 0 && !inspected.text.contains(generation))
     }
 }

@@ -137,6 +137,15 @@ struct SnapshotSave: AsyncParsableCommand {
                 "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); raise --timeout, or save the state of one node with --endpoint"
             )
         }
+        func isDrill(_ node: ClusterStatus.Node) -> Bool? {
+            node.status?.safeguards?.generation.map(Succession.isDrill)
+        }
+        if isDrill(leader) == true, let other = status.nodes.first(where: { isDrill($0) == false }) {
+            throw Failure(
+                .refused,
+                "nothing was saved: \(leader.address) is a drill, and \(other.address) is not. Give the drill another address, or choose a node with --endpoint"
+            )
+        }
         return leader.address
     }
 
