@@ -207,7 +207,8 @@ struct LeaderRules: RoleRules {
         if let stepDownDeadline = membershipWork.stepDownDeadline, state.now >= stepDownDeadline {
             return .become(state.passiveRole)
         }
-        guard state.now >= nextHeartbeat else { return .stay }
+        // A resting leader gets ticks for deadlines outside its role. Its peers are silent on purpose.
+        guard state.now >= nextHeartbeat, !state.isResting else { return .stay }
         let isEarly = settings.shouldInject(.earlyHeartbeat)
         nextHeartbeat = state.now + (isEarly ? timing.heartbeatInterval / 8 : timing.heartbeatInterval)
         state.restorePace()

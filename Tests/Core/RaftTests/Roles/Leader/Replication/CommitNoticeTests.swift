@@ -98,6 +98,17 @@ struct CommitNoticeTests {
         #expect(group.node.status.isResting)
     }
 
+    @Test("A tick does not make a resting leader miss its quorum")
+    func tickAtRest() throws {
+        let group = try Group(isOnHost: true)
+        try group.acknowledge(from: 2, waives: true)
+        try group.acknowledge(from: 3, waives: true)
+        _ = group.countHeartbeats(during: 6000)
+        group.node.mailbox.post(.tick)
+        #expect(group.countHeartbeats(during: 1) == [0, 0])
+        #expect(group.node.status.role == .leader && group.node.status.isResting)
+    }
+
     @Test("A distant peer gets notices in spite of its waiver, but a near one under load does not")
     func distance() {
         var peer = Progress(peer: 2, nextIndex: 1, now: .zero)
