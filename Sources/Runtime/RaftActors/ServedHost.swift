@@ -82,6 +82,8 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
             tasks.addTask { await reportReadiness(of: host, logger) }
             tasks.addTask {
                 for await _ in stop {}
+                // When `run(on:)` is cancelled, it may close what the handlers use. Their failures then must not count.
+                host.application.endEffects()
                 throw Stop()
             }
         }

@@ -75,9 +75,12 @@ public final class ApplicationHost<Machine: Application>: Sendable {
         }
         await runner.run {
             try? await raft.wait { _ in }
-            _ = set(nil)
+            endEffects()
         }
     }
+
+    /// Begins no further attempt, and gives up no effect. Running attempts go on.
+    package func endEffects() { _ = set(nil) }
 
     func resumeEffects() {
         for node in replicas.all.valuesByKey { node.resumeEffects() }
