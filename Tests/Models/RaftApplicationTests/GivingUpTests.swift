@@ -84,6 +84,21 @@ struct GivingUpTests {
         #expect(try failures(cluster, of: "ann").first == ["bad: bounced"])
     }
 
+    @Test("While the version is held, an effect is repeated beyond its limit, so a short outage loses nothing")
+    func outageWhileHeld() throws {
+        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        var attemptCount = 0
+        cluster.onEffect(of: Outbox.self) { _, _, _ in
+            attemptCount += 1
+            if attemptCount <= 5 { throw Bounce() }
+        }
+        try cluster.send(Outbox.Send(address: "bad"), to: "ann")
+        try cluster.advance(by: .seconds(10))
+        try cluster.raiseVersion()
+        try cluster.advance(by: .seconds(10))
+        #expect(try attemptCount == 6 && failures(cluster, of: "ann") == [[], [], []])
+    }
+
     @Test("A skipped entry ends the effect without telling the application, so it is not proposed again")
     func skipped() throws {
         typealias Entry = HostedCommand<ActorGroup<Post>.Command>

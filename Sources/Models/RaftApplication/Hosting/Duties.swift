@@ -214,6 +214,7 @@ final class Duties<Machine: Application>: Sendable {
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let isWithheld = context.effects.count > 0 && withholdsEffects
+        let mayGiveUp = context.effects.count == 0 || node?.withStatus { $0.applicationVersion >= version } == true
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
@@ -222,7 +223,7 @@ final class Duties<Machine: Application>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
-                timerHolds: timerHolds,
+                timerHolds: timerHolds, mayGiveUp: mayGiveUp,
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
