@@ -16,6 +16,8 @@ from soak.members import NODES, PAUSE, TIMEOUT, Members, require_running
 ACTOR_COUNT = 2000
 GROUP_COUNT = 32
 MAXIMUM_TIMER_MILLISECONDS = 5000
+# A host's disk and the index of its log grow until the log reaches its limit. This load would need ten hours for the default.
+MAXIMUM_LOG_BYTES = 2 << 20
 
 
 class Call(NamedTuple):
@@ -51,7 +53,8 @@ class Service:
 
     def __init__(self, programs: Path, port: int) -> None:
         self._program = programs / "ActorCampaign"
-        self.members = Members(self.name, port, programs / "raft", [self._program, "serve"])
+        serve: list[object] = ["env", f"CAMPAIGN_LOG_BYTES={MAXIMUM_LOG_BYTES}", self._program, "serve"]
+        self.members = Members(self.name, port, programs / "raft", serve)
         self._ledger = [Totals() for _ in range(ACTOR_COUNT)]
         self._ledger_lock = threading.Lock()
         self._read_bytes = 0
@@ -92,7 +95,7 @@ class Service:
         self._await_sound_groups()
 
     def back_up(self) -> None:
-        """Each host makes snapshots for this. Without them, it would keep this load's entries in memory for days."""
+        """Each host makes snapshots for this. Without them, its groups would need this load's entries for days."""
         for host in NODES:
             self.members.raft("group", "backup", "--on", host)
 

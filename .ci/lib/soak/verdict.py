@@ -14,14 +14,12 @@ from soak.samples import Sample
 
 # In seconds. A shorter run is still warming up in its middle third.
 MINIMUM_DURATION = 3600
-# In MiB: `maximumLogBytes` and its reserve. A host frees no part of its log below that, which this load takes hours to reach.
-FULL_HOST_DISK = 128 + 48
+# In MiB.
 SEGMENT = 32
 
 
 class Verdict(enum.Enum):
     LEVEL = "level"
-    FILLING = "not judged: the log is still filling"
     GROWS = "GROWS"
 
 
@@ -44,6 +42,8 @@ RULES = {
     "p50 ms": Rule(min, 1, 0.5),
     "p99 ms": Rule(min, 5, 1),
 }
+# The hosts have a small log here, and so small segments.
+HOST_DISK_RULE = Rule(max, 1)
 
 
 class Trend(NamedTuple):
@@ -57,10 +57,7 @@ class Trend(NamedTuple):
     @property
     def verdict(self) -> Verdict:
         is_host_disk = self.subject.startswith("actors-") and self.measure == "disk MiB"
-        if is_host_disk and self.middle_third < FULL_HOST_DISK:
-            # Beyond the limit, one segment is being written and one is prepared.
-            return Verdict.FILLING if self.last_third <= FULL_HOST_DISK + 2 * SEGMENT else Verdict.GROWS
-        rule = RULES[self.measure]
+        rule = HOST_DISK_RULE if is_host_disk else RULES[self.measure]
         tolerance = max(rule.absolute_tolerance, rule.relative_tolerance * self.middle_third)
         return Verdict.LEVEL if self.last_third - self.middle_third <= tolerance else Verdict.GROWS
 

@@ -1,7 +1,14 @@
+import Foundation
 import RaftActors
 
 enum FirstRelease: Release {
     static let actors: [any ReplicatedActor.Type] = [Tally.self]
+
+    static func configure(host: inout HostOptions, groups: inout Configuration) {
+        if let bytes = ProcessInfo.processInfo.environment["CAMPAIGN_LOG_BYTES"].flatMap({ Int($0) }) {
+            host.configuration.maximumLogBytes = bytes
+        }
+    }
 
     static func add(_ token: Int, delay: Int, to id: String, _ client: ActorClient<Self>) async throws -> any Totals {
         try await client.actor(Tally.self, id).send(Add(token: token, delay: delay))
