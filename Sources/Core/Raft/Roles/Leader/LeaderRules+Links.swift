@@ -74,7 +74,7 @@ extension LeaderRules {
     }
 
     /// The voters that reach the most voters, if these are more than this leader reaches.
-    private func betterConnected(_ state: borrowing NodeState) -> [NodeID] {
+    func betterConnected(_ state: borrowing NodeState) -> [NodeID] {
         guard progress.contains(where: { gain(ofLeader: $0, state) > 0 }) else { return [] }
         let able = successors(state) { $0 != .never }.filter { peer in
             !peer.cannotStore && !peer.facts.isTrapped && !wouldLeadWorse(peer, state)

@@ -25,6 +25,8 @@ extension LeaderRules {
         // Whoever chooses a leader may know where the clients are.
         let hasPreference = configuration.voters.contains { configuration.preference(of: $0) == .preferred }
         guard !hasPreference, state.chosenTerm != state.currentTerm else { return [] }
+        // A voter that still reports its way to a lost member seems nearer than it is. The rule for links waits that out.
+        guard betterConnected(state).isEmpty else { return [] }
         // Under another leader, a snapshot would begin again.
         let sendsSnapshot = progress.contains { peer in
             guard case .snapshot = peer.state else { return false }
