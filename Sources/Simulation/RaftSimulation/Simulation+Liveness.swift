@@ -253,6 +253,7 @@ extension Simulation {
         let isLate = profile.network.strayPerMille > 0 || profile.faults.contains(.clogs)
         let timeout = presentTimeout
         try run(for: isLate ? max(timeout * 4, .milliseconds(2500)) : timeout)
+        try waitForLinkReports(core)
         let measured = scheduler.now + .seconds(30)
         while scheduler.now < measured, leader(of: core).map({ mayYield($0.id, among: core) }) == true {
             try run(for: .milliseconds(500))
@@ -287,6 +288,16 @@ extension Simulation {
                 "L6",
                 "\(network.requestCount - sent) requests in an idle period of \(window); heartbeats need at most \(budget)"
             )
+        }
+    }
+
+    /// A handover for a link that was broken before the healing stays due while a follower still reports that it reaches
+    /// a node which has not returned.
+    private func waitForLinkReports(_ core: [SimulatedNode]) throws(Violation) {
+        let ids = Set(core.map(\.id))
+        let end = scheduler.now + presentTimeout + .seconds(5)
+        while scheduler.now < end, !core.allSatisfy({ ids.isSuperset(of: $0.node?.status.links?.reached ?? []) }) {
+            try run(for: .milliseconds(500))
         }
     }
 
