@@ -62,7 +62,8 @@ public final class OfflineRecovery: Sendable {
             of: survivor, comparing: sources.others, address: address,
             incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)),
             mark: .random(in: 1...UInt64.max, using: &generator), gap: gap,
-            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged, succession: succession)
+            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged, foreign: sources.foreign,
+            succession: succession)
         self.succession = succession
         self.sources = sources
     }
@@ -150,6 +151,14 @@ public final class OfflineRecovery: Sendable {
     public static func finish(
         data: String, into path: String, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
+        try finish(data: data, into: path, wasEmpty: false, fileSystem: fileSystem)
+    }
+
+    /// - Parameter wasEmpty: whether `path` is known to have been empty when this recovery began. A result there is then
+    ///   its own, even if a release before 0.7.0 has written it, without the file `retiring`.
+    static func finish(
+        data: String, into path: String, wasEmpty: Bool, fileSystem: any FileSystem
+    ) throws(RaftError) -> Bool {
         let (data, path) = (withoutTrailingSlashes(data), withoutTrailingSlashes(path))
         guard case .ours(let old) = try DataDirectory.contents(of: data, fileSystem: fileSystem),
             case .ours(let new) = try DataDirectory.contents(of: path, fileSystem: fileSystem),
@@ -163,10 +172,15 @@ public final class OfflineRecovery: Sendable {
         let source = try OfflineLog(data, fileSystem: fileSystem)
         defer { source.close() }
         let isRetired = try DataDirectory.successor(of: data, fileSystem) != nil
-        // A finished recovery from a copy of `data`, such as a drill, has the same origin, but may have much older data.
-        guard try fileSystem.kind(of: DataDirectory.retiringPath(path)) != nil else { return isRetired }
-        if !isRetired { try source.retire(to: path) }
-        try endRetiring(path, fileSystem)
+        let isRetiring = try fileSystem.kind(of: DataDirectory.retiringPath(path)) != nil
+        if !isRetired {
+            // A finished recovery from a copy of `data`, such as a drill, has the same origin, but may have older data.
+            guard isRetiring || wasEmpty else { return false }
+            // Releases before 0.7.0 passed these on only after the new directory was complete.
+            if !isRetiring { try RevocationFile.pass(from: [data], to: path, fileSystem) }
+            try source.retire(to: path)
+        }
+        if isRetiring { try endRetiring(path, fileSystem) }
         return true
     }
 

@@ -91,7 +91,7 @@ package struct RecoveryOrder {
     )
         throws(RaftError)
     {
-        if try !OfflineRecovery.finish(data: source, into: directory) {
+        if try !OfflineRecovery.finish(data: source, into: directory, wasEmpty: true, fileSystem: fileSystem) {
             var generator = SystemRandomNumberGenerator()
             let recovery = try OfflineRecovery(
                 data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, succession: succession,

@@ -6,6 +6,8 @@ struct RecoverySources: Sendable {
     private(set) var others: [Survivor] = []
     /// The members that damage keeps from starting.
     private(set) var damaged: Set<NodeID> = []
+    /// The members whose intact parts show another generation than that of the source.
+    private(set) var foreign: Set<NodeID> = []
     /// What the operator should know about damage.
     private(set) var notes: [String] = []
     private var isEndDamaged = false
@@ -105,10 +107,6 @@ struct RecoverySources: Sendable {
         var copies: [SalvagedDirectory] = []
         for path in paths { copies.append(try SalvagedDirectory(path, fileSystem: fileSystem)) }
         let filled = try FilledLog.longest(of: own, from: copies)
-        let namesakes = copies.filter { $0.log.identity.cluster == own.log.identity.cluster }
-        if let other = namesakes.first(where: { $0.sharesHistory(with: own) == false }) {
-            throw RecoveryPlan.refusal(ofGenerationsOf: own.node, and: other.node, ending: own.last, and: other.last)
-        }
         source = try OfflineDirectory(own, filled)
         compared = copies.map(\.log)
         (notes, isEndDamaged) = (filled.borrowed, own.isEndDamaged)
@@ -125,11 +123,16 @@ struct RecoverySources: Sendable {
                 notes.append("node \(copy.node) cannot start on its own data")
             }
             guard copy.log !== own.log else { continue }
-            others.append(
-                Survivor(
-                    cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
-                    hardState: copy.hardState ?? HardState(), last: last, snapshot: copy.snapshots.first?.manifest.last,
-                    configuration: source.survivor.configuration, configurationID: source.survivor.configurationID))
+            var other = Survivor(
+                cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
+                hardState: copy.hardState ?? HardState(), last: last, snapshot: copy.snapshots.first?.manifest.last,
+                configuration: source.survivor.configuration, configurationID: source.survivor.configurationID)
+            if copy.sharesHistory(with: own) == false {
+                foreign.insert(copy.node)
+                other.generation = copy.snapshots.first?.manifest.bootstrap
+                other.configuration = copy.configurations.first ?? other.configuration
+            }
+            others.append(other)
         }
     }
 

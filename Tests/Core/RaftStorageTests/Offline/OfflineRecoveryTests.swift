@@ -1,8 +1,9 @@
 import Raft
 import RaftSimulation
-import RaftStorage
 import TestSupport
 import Testing
+
+@testable import RaftStorage
 
 /// A state machine that keeps every byte it gets.
 struct Tape: StateMachine {
@@ -136,6 +137,21 @@ struct OfflineRecoveryTests {
         try disk.remove("/data/recovered")
         #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
         #expect(disk.contents(of: "/data/recovered") == nil)
+    }
+
+    @Test("A program finishes the recovery that 0.6.0 has left before its last step")
+    func interruptedByEarlierRelease() throws {
+        let disk = SimulatedFileSystem()
+        try Self.prepare(disk)
+        let recovery = try Self.recovery(disk)
+        try Self.apply(recovery)
+        recovery.close()
+        // That release passed on the revocations in the same step as it wrote this mark.
+        try disk.remove("/data/recovered")
+        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
+        #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, wasEmpty: true, fileSystem: disk))
+        #expect(try DataDirectory.successor(of: Self.old, disk) == Self.new)
+        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
     }
 
     @Test("A program that completes the recovery later has the revocations of the compared members")

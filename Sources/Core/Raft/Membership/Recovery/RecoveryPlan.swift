@@ -46,23 +46,29 @@ public struct RecoveryPlan: Hashable, Sendable {
     ///   - parent: The generation id of the old cluster, if the new one is to record it.
     ///   - canStart: Whether the survivor could still serve in the old cluster.
     ///   - damaged: Those of `others` that could not.
+    ///   - foreign: Those of `others` that are known to be of another generation, although damage may have cost its id.
     ///   - succession: For a single cluster, instead of `parent`.
     package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
         mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = [],
-        succession: Succession? = nil
+        foreign: Set<NodeID> = [], succession: Succession? = nil
     ) throws(RaftError) {
         func refuse(_ reason: String, _ cause: LongerLog? = nil) -> RaftError {
             RaftError(.invalidConfiguration, "recovery refused: \(reason)", cause: cause)
+        }
+        func isForeign(_ other: Survivor) -> Bool {
+            if let own = survivor.generation, let theirs = other.generation, own != theirs { return true }
+            return foreign.contains(other.node)
         }
         let me = survivor.node
         for (position, other) in others.enumerated() {
             guard other.cluster == survivor.cluster else {
                 throw refuse("node \(other.node) is of cluster \(other.cluster), node \(me) of \(survivor.cluster)")
             }
-            // Terms say nothing across generations: a superseded one may have held more elections than its successor.
-            if let own = survivor.generation, let theirs = other.generation, own != theirs {
-                throw Self.refusal(ofGenerationsOf: me, and: other.node, ending: survivor.last, and: other.last)
+            if isForeign(other), !survivor.hasReplaced(other) {
+                throw refuse(
+                    "nodes \(me) and \(other.node) are of different generations, whose logs end at \(survivor.last) and \(other.last). A restore or a recovery begins a new generation at a far higher index. Name only the directories of the one that is to continue"
+                )
             }
             guard other.node != me, !others[..<position].contains(where: { $0.node == other.node }) else {
                 throw refuse("two of the directories belong to node \(other.node); give one directory per member")
@@ -95,7 +101,8 @@ public struct RecoveryPlan: Hashable, Sendable {
         if needsLostQuorum, canStart, old.isSoleVoter(me) {
             throw refuse("node \(me) is the only voter of its cluster and needs no other member; start it")
         }
-        let present = ((canStart ? [survivor] : []) + others.filter { !damaged.contains($0.node) }).filter { one in
+        let usable = others.filter { !damaged.contains($0.node) && !isForeign($0) }
+        let present = ((canStart ? [survivor] : []) + usable).filter { one in
             old.member(one.node).map { $0.incarnation == nil || $0.incarnation == one.incarnation } ?? false
         }.map(\.node)
         if needsLostQuorum, VoterQuorum(old).isReached(where: present.contains) {
@@ -133,15 +140,6 @@ public struct RecoveryPlan: Hashable, Sendable {
             removed: removed.limited(to: ClusterConfiguration.maximumRemovedCount), leaseWindow: old.leaseWindow,
             policy: old.policy.versions
         ).continuing(nil)
-    }
-
-    package static func refusal(
-        ofGenerationsOf node: NodeID, and other: NodeID, ending last: LogID, and otherLast: LogID
-    ) -> RaftError {
-        RaftError(
-            .invalidConfiguration,
-            "recovery refused: nodes \(node) and \(other) are of different generations, whose logs end at \(last) and \(otherLast). A restore or a recovery begins a new generation at a far higher index. Name only the directories of the one that is to continue"
-        )
     }
 
     /// Returns the members that were removed earlier, then all members of the old cluster, with their incarnations as

@@ -68,6 +68,18 @@ public struct Survivor: Hashable, Sendable {
     /// Whether this log is more up to date than the other one, as in an election (§5.4.1).
     public func isFurther(than other: Survivor) -> Bool { last > other.last }
 
+    /// Whether a directory of another generation is older by every sign. Terms alone say nothing across generations,
+    /// because a superseded one may have held more elections than its successor.
+    func hasReplaced(_ other: Survivor) -> Bool {
+        guard isFurther(than: other), !other.hasSuperseded(self) else { return false }
+        let isDrill = generation.map(Succession.isDrill) == true
+        return hasSuperseded(other) || (!isDrill && last.index > other.last.index)
+    }
+
+    private func hasSuperseded(_ other: Survivor) -> Bool {
+        other.generation.map(configuration.ancestors.contains) == true
+    }
+
     /// The address of the node, or its last address as far as it knows.
     public var address: String? {
         configuration.address(of: node) ?? configurationBefore?.address(of: node)

@@ -1,5 +1,6 @@
-import Raft
 import Testing
+
+@testable import Raft
 
 @Suite("Recovery after a lost quorum")
 struct RecoveryPlanTests {
@@ -72,6 +73,37 @@ struct RecoveryPlanTests {
                 try Self.plan(survivor, [other])
             }
         }
+    }
+
+    @Test("A directory of a generation that is older by every sign neither prevents a recovery nor makes a quorum")
+    func olderGeneration() throws {
+        var restored = try Self.survivor(1, last: LogID(term: 6, index: 3_000_000_000_000))
+        var older = try Self.survivor(2, last: LogID(term: 5, index: 11))
+        restored.generation = 8
+        older.generation = 7
+        #expect(try Self.plan(restored, [older]).survivor == restored)
+        Self.expectRefusal("are of different generations") { () throws(RaftError) in try Self.plan(older, [restored]) }
+    }
+
+    @Test("A longer log does not count if it is that of a drill, or of a generation that the other has superseded")
+    func misleadingGeneration() throws {
+        var longer = try Self.survivor(1, last: LogID(term: 6, index: 3_000_000_000_000))
+        var current = try Self.survivor(2, last: LogID(term: 5, index: 2_000_000_000_000))
+        current.generation = 8
+        current.configuration = try ClusterConfiguration(
+            voterSets: current.configuration.voterSets, members: current.configuration.members,
+            removed: [.init(ancestor: 7)])
+        var drill = Succession(supersedesSource: false)
+        drill.isDrill = true
+        for generation in [7, drill.generation(from: 9)] {
+            longer.generation = generation
+            Self.expectRefusal("are of different generations") { () throws(RaftError) in
+                try Self.plan(longer, [current])
+            }
+        }
+        longer.generation = 7
+        current.last = LogID(term: 7, index: current.last.index)
+        #expect(try Self.plan(current, [longer]).survivor == current)
     }
 
     @Test("All old members are remembered as removed, including the survivor's old incarnation")
