@@ -40,7 +40,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
     // MARK: Asking
 
     package func requestTurn(
-        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void
     ) {
         host.loop.post(
             Block { [self] in
@@ -49,7 +49,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                     within: .seconds(10)
                 ) {
                     // After a failure, the next report follows soon.
-                    done(.success((try? RequestBackupTurnResponse(decoding: $0.get()))?.through))
+                    done(.success((try? RequestBackupTurnResponse(decoding: $0.get()))?.through != nil))
                 }
             })
     }

@@ -137,9 +137,9 @@ final class BackupMaker: Sendable {
             interval: settings.interval, newestAge: status.newest?.age, isWriting: status.isWriting, isReady: isReady)
         origin.requestTurn(request) { [self] result in
             switch result {
-            case .success(let through):
+            case .success(let hasTurn):
                 state.withLock { $0.turnProblem = nil }
-                if through != nil { make() }
+                if hasTurn { make() }
             case .failure(let error):
                 let isNew = state.withLock { state in
                     defer { state.turnProblem = error.message }

@@ -10,10 +10,9 @@ package protocol BackupOrigin: Sendable {
     ///
     /// - Parameter generation: nil if the file is encrypted.
     func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool
-    /// Reports to whoever gives the turns. The result is the entry that a backup must include, or nil if this member must
-    /// not begin one.
+    /// Reports to whoever gives the turns. The result says whether this member is to begin a backup.
     func requestTurn(
-        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void)
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void)
     func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void)
 }
 

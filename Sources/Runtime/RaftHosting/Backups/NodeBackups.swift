@@ -30,31 +30,31 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
     }
 
     func requestTurn(
-        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+        _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void
     ) {
         // Without a leader nothing new is committed, so there is no hurry.
-        guard let node, case let status = node.status, let leader = status.leader else { return done(.success(nil)) }
+        guard let node, case let status = node.status, let leader = status.leader else { return done(.success(false)) }
         var report = report
         if !node.gate.isOpen { report.isReady = false }
         guard leader.id != status.id else {
-            return done(.success(turns.request(by: leader.id, report, status, now: loop.now)))
+            return done(.success(turns.request(by: leader.id, report, status, now: loop.now) != nil))
         }
-        guard let transport, let address = leader.address else { return done(.success(nil)) }
+        guard let transport, let address = leader.address else { return done(.success(false)) }
         transport.call(
             ClientMethods.requestBackupTurn, report.encoded(), of: leader.id, at: address, timeout: .seconds(10)
         ) { result in
             switch result {
-            case .success(let bytes): done(.success((try? RequestBackupTurnResponse(decoding: bytes))?.through))
+            case .success(let bytes): done(.success((try? RequestBackupTurnResponse(decoding: bytes))?.through != nil))
             case .failure(let status) where status.code == .unimplemented:
                 let text = "node \(leader.id), the leader, runs a version without regular backups; upgrade it"
                 done(.failure(RaftError(.invalidConfiguration, text)))
             // The next report follows soon.
-            case .failure: done(.success(nil))
+            case .failure: done(.success(false))
             }
         }
     }
 
-    /// The index of the turn is not enough: a new leader does not know yet what its predecessor has committed.
+    /// It reads first, because a new leader does not know yet what its predecessor has committed.
     func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
         node?.look(.linearizable, timeout: Self.patience) { _ in
             node?.triggerSnapshot { [snapshots] built in

@@ -17,7 +17,7 @@ struct BackupMakerTests {
         let lines = Locked<[String]>([])
         var time: Int64 = 1_797_781_035
         /// What the leader answers to the next report.
-        var turn: Result<LogIndex?, RaftError> = .success(nil)
+        var turn: Result<Bool, RaftError> = .success(false)
         var build: Result<SnapshotID, RaftError> = .failure(RaftError(.snapshotFailed, "no room for a snapshot"))
         var reports: [RequestBackupTurnRequest] = []
         private(set) var maker: BackupMaker!
@@ -35,11 +35,11 @@ struct BackupMakerTests {
         func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool { true }
 
         func requestTurn(
-            _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<LogIndex?, RaftError>) -> Void
+            _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void
         ) {
             reports.append(report)
             done(turn)
-            turn = .success(nil)
+            turn = .success(false)
         }
 
         func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
@@ -54,7 +54,7 @@ struct BackupMakerTests {
         /// Lets the member make a backup of a new state.
         func backUp(_ index: UInt64) throws {
             build = .success(try BackupFolderTests.snapshot(store, through: index).manifest.id)
-            turn = .success(LogIndex(index))
+            turn = .success(true)
             check()
         }
     }
@@ -89,7 +89,7 @@ struct BackupMakerTests {
 
     @Test("A failure is reported in the status and the log, and another member gets time to take over")
     func failure() throws {
-        member.turn = .success(7)
+        member.turn = .success(true)
         member.check()
         #expect(member.maker.status.problem == "no room for a snapshot")
         #expect(member.lines.withLock { $0.count } == 1)
@@ -120,7 +120,7 @@ struct BackupMakerTests {
     func hangs() throws {
         try member.backUp(7)
         member.build = .success(try BackupFolderTests.snapshot(member.store, through: 8).manifest.id)
-        member.turn = .success(8)
+        member.turn = .success(true)
         member.maker.check()
         // One piece of work begins the backup, and the next one, which writes it, is never done.
         member.loop.runOne()
