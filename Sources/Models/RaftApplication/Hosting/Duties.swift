@@ -201,10 +201,14 @@ final class Duties<Machine: Application>: Sendable {
     }
 
     private func act(on context: ApplicationContext<Machine>) {
-        guard let term = state.withLock({ $0.rules == nil ? nil : $0.term }) else { return }
+        let term = state.withLock { state -> Term? in
+            guard state.rules != nil else { return nil }
+            if exchange(&state.resumesEffects, with: false) { state.rules?.resumeHeld() }
+            return state.term
+        }
+        guard let term else { return }
         let traps = node?.traps
         let timerHolds = context.timerHolds(adding: traps.map(followHolds))
-        state.withLock { if exchange(&$0.resumesEffects, with: false) { $0.rules?.resumeHeld() } }
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {

@@ -275,7 +275,7 @@ extension PeerCodec {
     }
 
     /// The forms of requests that a node can read beyond those of the first release.
-    struct Abilities: Equatable {
+    struct Abilities {
         var takesCompressed = false
         var takesForwardedBatches = false
     }
