@@ -91,11 +91,22 @@ package final class MaintenanceSimulation {
         }
         for _ in 0..<30 { try writeMuch() }
         if let leader, leader.node?.status.logShortage != nil, let error = try world.failure(ofWriteAt: leader),
-            error.code == .outOfSpace, !error.isQuorumFull
+            error.code == .outOfSpace, !error.isQuorumFull, !waitsForZone(leader)
         {
             throw world.failed("N3", "all disks are full, but a client would repeat its write: \(error)")
         }
         for node in world.nodes { node.freeDisk() }
+    }
+
+    /// Writes wait while they lack a zone for their copies. The other voters then store nothing, so they never notice that
+    /// their disks are full.
+    private func waitsForZone(_ leader: SimulatedNode) -> Bool {
+        guard let configuration = leader.node?.status.configuration, configuration.policy.durableZones > 1 else {
+            return false
+        }
+        let withRoom = world.nodes.filter { $0.node?.status.logShortage == nil && !configuration.isWitness($0.id) }
+        let zones = Set((withRoom + [leader]).compactMap { configuration.zone(of: $0.id) })
+        return !withRoom.isEmpty && zones.count < configuration.policy.durableZones
     }
 
     private func writeMuch() throws {
