@@ -131,6 +131,8 @@ extension Simulation {
         try wait(until: scheduler.now + timeout * 10 + .seconds(1), "L1", "the survivor did not become leader") {
             survivor.role == .leader
         }
+        // The checks of each snapshot read the whole history, so a fast survivor would make the run very slow.
+        let mostEntries = checker.committed.count + 1000
         for node in core.dropFirst() {
             let limit = timeout * 50 + .seconds(30)
             var deadline = scheduler.now + limit
@@ -138,7 +140,7 @@ extension Simulation {
             while checker.committedConfiguration?.voterSets.allSatisfy({ $0.contains(node.id) }) != true {
                 guard scheduler.now <= deadline else { throw failed("L4", "node \(node.id) did not become a voter") }
                 // Small appends over a long link may be slower than the clients, so these stop, and progress counts.
-                if scheduler.now > deadline - limit / 2 {
+                if scheduler.now > deadline - limit / 2 || checker.committed.count > mostEntries {
                     workload.isActive = false
                     let last = node.node?.status.last.index ?? 0
                     if last > reached { deadline = scheduler.now + limit }
