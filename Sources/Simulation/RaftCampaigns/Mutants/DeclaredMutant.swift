@@ -101,8 +101,8 @@ package struct DeclaredMutant: Sendable, Hashable {
             "84.1", "migration-not-rehearsed", "A migration first meets the data when there is no way back",
             from: "the rules for releases", in: "Raft/Safeguards/Replay/Rehearsal", profile: .mistakes),
         .init(
-            "84.2", "version-raised-unchecked", "Groups rise while a host runs the earlier release",
-            from: "the rules for releases", in: "RaftAdminTool/Application/ProgramVersions", profile: .mistakes),
+            "84.2", "version-ignores-other-hosts", "A group rises while a host outside it runs the earlier release",
+            from: "the rules for releases", in: "RaftGroups/Directory/HostDirectory", profile: .links),
     ]
 
     private static let ofMessages: [DeclaredMutant] = [
