@@ -131,7 +131,7 @@ extension Simulation {
         try wait(until: scheduler.now + timeout * 10 + .seconds(1), "L1", "the survivor did not become leader") {
             survivor.role == .leader
         }
-        // The checks of each snapshot read the whole history, so a fast survivor would make the run very slow.
+        // Snapshots and checks read every session, or the whole history, so a fast survivor makes a run very slow.
         let mostEntries = checker.committed.count + 1000
         for node in core.dropFirst() {
             let limit = timeout * 50 + .seconds(30)
