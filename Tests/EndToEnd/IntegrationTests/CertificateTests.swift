@@ -111,7 +111,7 @@ struct CertificateTests {
         try await untilWatched("after")
     }
 
-    @Test("All certificates and the authority are replaced during writes: no write fails and no node campaigns")
+    @Test("All certificates and the authority are replaced during writes, and no node campaigns")
     func rotation() async throws {
         // Long enough that a busy machine does not make a follower campaign. Only the steps of this test could.
         let cluster = try await cluster(electionTimeout: .seconds(8))
@@ -152,6 +152,7 @@ struct CertificateTests {
         }
         try await taken(cluster, times: 4)
         _ = try tls.reload()
+        #expect(failures.withLock { $0 } == [], "a write failed")
         // The old authority is removed.
         try text(cluster, "ca2.pem").write(toFile: cluster.file("ca.pem"), atomically: true, encoding: .utf8)
         try await taken(cluster, times: 5)
@@ -160,7 +161,9 @@ struct CertificateTests {
         isOver.withLock { $0 = true }
         let count = await writes
         let after = try await status(cluster)
-        #expect(failures.withLock { $0 } == [], "a write failed")
+        // The removal ends the link of each of the two followers, which may be forwarding the client's current write.
+        let failed = failures.withLock { $0 }
+        #expect(failed.count <= 2 && failed.allSatisfy { $0.contains("the link closed before the reply") }, "\(failed)")
         #expect(count > 0)
         #expect(after.term == before.term && after.leader == before.leader, "somebody campaigned")
         #expect(after.nodes.allSatisfy { $0.certificateDaysLeft ?? 0 >= 363 })
