@@ -165,7 +165,9 @@ struct RelayTests {
                     #expect(try await host.actor(Guestbook.self, id).read(Guests(), timeout: patience) == [])
                 }
             }
-            #expect(admittedCount <= host.status.leaderCount, "only a group that this host leads may admit the client")
+            // The status is a sample, which may not show yet that the host leads its own group.
+            let ledCount = Service.replicaCount == 1 ? 1 : host.status.leaderCount
+            #expect(admittedCount <= ledCount, "only a group that this host leads may admit the client")
             await client.close()
         }
     }
