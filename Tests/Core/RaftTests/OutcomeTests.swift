@@ -121,6 +121,8 @@ struct OutcomeTests {
     func machine() async throws {
         struct Failing: StateMachine {
             struct Failure: Error {}
+            // A value without fields gets the address of its actor, which ThreadSanitizer then reports as written.
+            var padding = 0
             mutating func apply(_ command: Counter.Add, at id: LogID) throws { throw Failure() }
         }
         let loops = NodeLoops.threads(name: "failing")
