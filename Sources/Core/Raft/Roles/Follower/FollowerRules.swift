@@ -112,7 +112,7 @@ struct FollowerRules: RoleRules {
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {
         reads.fail("this node no longer follows a leader", state, &effects)
         earlyPreVotes.answerAll(&state, &effects)
-        state.linkWatch = LinkWatch()
+        state.linkWatch.reset()
     }
 
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {

@@ -88,6 +88,13 @@ struct LinkWatch: Sendable {
         }
     }
 
+    /// Forgets all links. The ids go on, because answers to earlier rounds may arrive when the node follows again.
+    mutating func reset() {
+        var next = LinkWatch()
+        next.roundID = roundID
+        self = next
+    }
+
     static func isAnswer(_ reply: ReadIndexReply) -> Bool { ids.contains(reply.id) && reply.index == nil }
 
     mutating func note(_ reply: ReadIndexReply, from peer: NodeID, now: Instant) {

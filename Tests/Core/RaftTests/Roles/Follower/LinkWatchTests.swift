@@ -52,6 +52,30 @@ struct LinkWatchTests {
         #expect(report == [2: .ms(30)], "the link to node 3 is broken")
     }
 
+    @Test("Nor does an answer from before the node was a candidate or a leader")
+    func roundTripsAfterAnotherRole() {
+        func answers() -> [Message] {
+            desk.effects.compactMap {
+                guard case .askReadIndex(2, let request) = $0 else { return nil }
+                return .reply(.readIndex(ReadIndexReply(term: 3, id: request.id, index: nil)), from: 2)
+            }
+        }
+        pass(answering: [])
+        let late = answers()
+        #expect(late.count == 1)
+        var effects = Effects()
+        desk.rules.end(&desk.state, &effects)
+        for _ in 0..<20 {
+            pass(answering: [])
+            for (replies, delay) in [(late, Duration.ms(1)), (answers(), .ms(29))] {
+                desk.now += delay
+                desk.step(replies)
+            }
+        }
+        let report = desk.state.linkWatch.roundTrips
+        #expect(report == [2: .ms(30)])
+    }
+
     @Test("It is unready for a link only if its leader says that the other end runs")
     func readiness() {
         func reason(_ status: NodeStatus) -> String? {
