@@ -18,10 +18,10 @@ struct BatchRouterTests {
         }
     }
 
-    private func ways(leader: NodeID?, isForwarded: Bool = false) -> [NodeID?] {
+    private func ways(leader: NodeID?, unreachable: [NodeID] = [3], isForwarded: Bool = false) -> [NodeID?] {
         let network = FailingNetwork()
         let router = BatchRouter(network, seed: 1) { _ in
-            Detour(from: 1, unreachable: [3], voters: [1, 2, 3], leader: leader)
+            Detour(from: 1, unreachable: unreachable, voters: [1, 2] + unreachable, leader: leader)
         }
         let errors = Locked<[RaftError.Code?]>([])
         router.send([EncodedDelivery(entry: [1])], toGroup: 0, isForwarded: isForwarded) { result in
@@ -36,6 +36,12 @@ struct BatchRouterTests {
         #expect(ways(leader: 3) == [2, nil])
         #expect(ways(leader: nil) == [2, nil])
         #expect(ways(leader: 2) == [nil, 2])
+    }
+
+    @Test("A host that reaches all others takes the detour only if it hears no leader, and after the direct way")
+    func linkFromLeader() {
+        #expect(ways(leader: nil, unreachable: []) == [nil, 2])
+        #expect(ways(leader: 2, unreachable: []) == [nil])
     }
 
     @Test("A batch that is passed on takes no second detour")

@@ -28,7 +28,7 @@ package final class BatchRouter: BatchTransport {
     private let queues = Locked<[Lane: BatchQueue]>([:])
     private let random: Locked<RandomSource>
 
-    /// - Parameter detour: returns nil while this host reaches all others.
+    /// - Parameter detour: returns nil while the direct way is enough.
     package init(_ network: any DeliveryNetwork, seed: UInt64, detour: @escaping @Sendable (_ group: Int) -> Detour?) {
         self.network = network
         self.detour = detour

@@ -13,7 +13,6 @@ extension BatchRouter {
 extension GroupHost {
     fileprivate func detour(to name: String) -> Detour? {
         let unreachable = status.unreachableHosts
-        guard !unreachable.isEmpty else { return nil }
         guard let replica = group(name)?.node else {
             return Detour(from: id, unreachable: unreachable, knownHosts: status.reachedHosts)
         }
