@@ -4,12 +4,41 @@ import Testing
 
 @testable import Raft
 
+/// A node's transport that can lose all requests to the node, while every link stays open.
+private final class LossyTransport: Transport, PeerReceiver {
+    let losesRequests = Locked(false)
+    private let base: any Transport
+    private let receiver = Locked<(any PeerReceiver)?>(nil)
+    private var node: any PeerReceiver { receiver.withLock { $0! } }
+
+    init(_ base: any Transport) { self.base = base }
+
+    func start(_ receiver: any PeerReceiver) throws {
+        self.receiver.withLock { $0 = receiver }
+        try base.start(self)
+    }
+
+    func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
+        base.connect(to: peer, at: address, observer: observer)
+    }
+
+    func stop() { base.stop() }
+
+    var hello: Hello { node.hello }
+    func admit(_ hello: Hello) -> Admission { node.admit(hello) }
+
+    func receive(_ request: PeerRequest, reply: any ReplyPath) {
+        if !losesRequests.withLock({ $0 }) { node.receive(request, reply: reply) }
+    }
+}
+
 /// Whole nodes in one process, each on its own threads.
 private final class Members: Sendable {
     let network = LocalNetwork()
     private let nodes = Locked<[NodeID: RaftNode<Counter>]>([:])
     private typealias Disk = (store: MemoryLogStore, snapshots: MemorySnapshotStore, peers: MemoryPeerMemory)
     private let stores = Locked<[NodeID: Disk]>([:])
+    private let transports = Locked<[NodeID: LossyTransport]>([:])
 
     subscript(id: NodeID) -> RaftNode<Counter> { nodes.withLock { $0[id]! } }
     func status(_ id: NodeID) -> NodeStatus { self[id].status }
@@ -29,9 +58,10 @@ private final class Members: Sendable {
             return disk
         }
         let loops = NodeLoops.threads()
+        let transport = LossyTransport(network.transport(for: id, on: loops.loop))
+        transports.withLock { $0[id] = transport }
         let node = try RaftNode(
-            configuration: settings, machine: Counter(), store: disk.store,
-            transport: network.transport(for: id, on: loops.loop), loops: loops,
+            configuration: settings, machine: Counter(), store: disk.store, transport: transport, loops: loops,
             bootstrap: try initial.map { ids in
                 try ClusterConfiguration(voters: ids.map { .init(id: $0, address: "local:\($0)") })
             }, snapshots: disk.snapshots, peers: disk.peers, logger: logger)
@@ -43,6 +73,8 @@ private final class Members: Sendable {
         let node = nodes.withLock { $0.removeValue(forKey: id) }
         await node?.stop()
     }
+
+    func loseRequests(to id: NodeID) { transports.withLock { $0[id]! }.losesRequests.withLock { $0 = true } }
 
     func stopAll() async {
         for id in nodes.withLock({ $0.keys.sorted() }) { await stop(id) }
@@ -69,8 +101,11 @@ private final class Members: Sendable {
     }
 
     func eventually(_ what: String, _ condition: @Sendable () -> Bool) async throws {
-        for _ in 0..<6000 where !condition() { try await Task.sleep(for: .milliseconds(10)) }
-        #expect(condition(), "\(what): \(nodes.withLock { $0.values.map(\.status) })")
+        for _ in 0..<6000 {
+            if condition() { return }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+        Issue.record("timed out: \(what): \(nodes.withLock { $0.values.map(\.status) })")
     }
 
     func add(_ id: NodeID) async throws {
@@ -146,6 +181,26 @@ struct RaftNodeMembershipTests {
         try await members.eventually("the removed node knows") { members.status(victim).isRemoved }
         #expect(members.status(victim).role != .candidate)
         #expect(try await members.lead { $0.status.currentTerm } == term, "it did not disturb the cluster")
+        await members.stopAll()
+    }
+
+    @Test("M9: a member that is removed while it campaigns learns it, although its links to the voters were open")
+    func removalDuringCampaign() async throws {
+        let members = Members()
+        for id in [1, 2, 3] as [NodeID] { try await members.start(id, initial: [1, 2, 3]) }
+        _ = try await members.lead { try await $0.propose(.init(7)) }
+        try await members.eventually("every member knows that all are bound") {
+            ([1, 2, 3] as [NodeID]).allSatisfy { id in
+                members.status(id).configuration?.members.allSatisfy { $0.incarnation != nil } == true
+            }
+        }
+        let victim: NodeID = try await members.lead { $0.status.id } == 3 ? 2 : 3
+        members.loseRequests(to: victim)
+        try await members.eventually("it campaigns") { members.status(victim).role != .follower }
+        try await members.lead { try await $0.membership.remove(victim, timeout: .seconds(60)) }
+        try await members.eventually("the removed node knows, and stops campaigning") {
+            members.status(victim).isRemoved && members.status(victim).role != .candidate
+        }
         await members.stopAll()
     }
 

@@ -75,16 +75,17 @@ private final class LocalTransport: Transport {
     }
 
     func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
-        let link = LocalLink(network: network, from: node, to: peer, observer: observer)
-        network.add(link)
         let own = own.withLock { $0 }
+        let link = LocalLink(network: network, from: node, to: peer, hello: own?.hello, loop: loop, observer: observer)
+        network.add(link)
         loop.post(
             Block { [network, node] in
                 guard let own, let receiver = network.receiver(peer, from: node),
                     network.receiver(node, from: peer) != nil
                 else { return link.sever("node \(peer) cannot be reached") }
-                switch (receiver.admit(own.hello), own.admit(receiver.hello)) {
-                case (.accepted, .accepted): link.opened(to: receiver.hello)
+                let hello = own.hello
+                switch (receiver.admit(hello), own.admit(receiver.hello)) {
+                case (.accepted, .accepted): link.opened(with: hello, to: receiver.hello)
                 case (.removed(let reason), _): link.sever(reason, isRemoval: true)
                 case (.refused(let reason), _), (_, .refused(let reason)), (_, .removed(let reason)):
                     link.sever(reason)
@@ -100,37 +101,58 @@ private final class LocalTransport: Transport {
 }
 
 private final class LocalLink: PeerLink, ReplyPath {
+    private struct State: Sendable {
+        /// Nil once the link has closed.
+        var observer: (any PeerLinkObserver)?
+        /// What the peer admits with each request. Nil once it has refused one.
+        var hello: Hello?
+    }
     let from: NodeID
     let to: NodeID
     private let network: LocalNetwork
-    private let observer: Locked<(any PeerLinkObserver)?>
+    private let loop: any Loop
+    private let state: Locked<State>
 
-    init(network: LocalNetwork, from: NodeID, to: NodeID, observer: any PeerLinkObserver) {
+    init(
+        network: LocalNetwork, from: NodeID, to: NodeID, hello: Hello?, loop: any Loop, observer: any PeerLinkObserver
+    ) {
         self.network = network
         self.from = from
         self.to = to
-        self.observer = Locked(observer)
+        self.loop = loop
+        state = Locked(State(observer: observer, hello: hello))
     }
 
-    func opened(to peer: Hello) {
+    func opened(with hello: Hello, to peer: Hello) {
         var peer = peer
         peer.takesForwardedBatches = true
-        observer.withLock { $0 }?.linkOpened(to: peer)
+        let observer = state.withLock { state in
+            if state.hello != nil { state.hello = hello }
+            return state.observer
+        }
+        observer?.linkOpened(to: peer)
     }
 
     func sever(_ reason: String, isRemoval: Bool = false) {
-        let lastObserver = observer.withLock { $0.take() }
+        let lastObserver = state.withLock { $0.observer.take() }
         network.forget(self)
         lastObserver?.linkClosed(LinkFailure(reason, isRemoval: isRemoval))
     }
 
     func send(_ request: PeerRequest) {
-        guard observer.withLock({ $0 }) != nil else { return }
-        network.receiver(to, from: from)?.receive(request, reply: self)
+        guard let hello = state.withLock({ $0.observer == nil ? nil : $0.hello }),
+            let receiver = network.receiver(to, from: from)
+        else { return }
+        guard receiver.admit(hello) == .accepted else {
+            // A removed member learns of its removal when it connects again.
+            state.withLock { $0.hello = nil }
+            return loop.post(Block { [self] in sever("the members have changed since the link was opened") })
+        }
+        receiver.receive(request, reply: self)
     }
 
     func close() {
-        observer.withLock { $0 = nil }
+        state.withLock { $0.observer = nil }
         network.forget(self)
     }
 
@@ -139,6 +161,6 @@ private final class LocalLink: PeerLink, ReplyPath {
     /// Sends the reply to a request that arrived on this link.
     func send(_ reply: PeerReply) {
         guard network.receiver(from, from: to) != nil else { return }
-        observer.withLock { $0 }?.linkReceived(reply)
+        state.withLock { $0.observer }?.linkReceived(reply)
     }
 }
