@@ -1,12 +1,20 @@
 internal import NIOCore
+internal import NIOPosix
 internal import Raft
 internal import RaftPlatform
 
 /// A bound and listening TCP socket. It is created without an event loop, so that a port in use is reported
 /// immediately.
-struct ListeningSocket {
-    let descriptor: CInt
+final class ListeningSocket: Sendable {
+    private struct State {
+        /// The channel that owns the descriptor once connections are accepted.
+        var channel: EventLoopFuture<any Channel>?
+        var isClosed = false
+    }
+
     let port: Int
+    private let descriptor: CInt
+    private let state = Locked(State())
 
     init(_ endpoint: Endpoint) throws(RaftError) {
         let address: SocketAddress
@@ -35,12 +43,53 @@ struct ListeningSocket {
         let bound = address.withSockAddr { bind(descriptor, $0, socklen_t($1)) }
         guard bound == 0, listen(descriptor, 512) == 0 else {
             let error = errno
-            Self.close(descriptor)
+            _ = RaftPlatform.close(descriptor)
             throw refuse(error)
         }
         self.descriptor = descriptor
         port = Self.port(of: descriptor)
     }
+
+    deinit { close() }
+
+    /// Begins to accept connections. Returns nil if it has begun before, or if the socket is closed.
+    func accept(with bootstrap: ServerBootstrap) -> EventLoopFuture<any Channel>? {
+        state.withLock { state in
+            guard state.channel == nil, !state.isClosed else { return nil }
+            state.channel = bootstrap.withBoundSocket(descriptor)
+            return state.channel
+        }
+    }
+
+    /// Begins to close the socket. Further calls do nothing.
+    func close() {
+        let before = state.withLock { exchange(&$0, with: State(channel: $0.channel, isClosed: true)) }
+        guard !before.isClosed else { return }
+        guard let channel = before.channel else {
+            Self.stopListening(descriptor)
+            _ = RaftPlatform.close(descriptor)
+            return
+        }
+        channel.whenSuccess { channel in
+            // The channel may have closed the descriptor after an error, so only it can say whether that is still ours.
+            _ = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+                Self.stopListening($0)
+            }
+            channel.close(promise: nil)
+        }
+    }
+
+    /// Returns once the port is free again after ``close()``.
+    func waitUntilClosed() async {
+        guard let channel = state.withLock({ $0.channel }) else { return }
+        // The future's own `get()` makes ThreadSanitizer report a false race.
+        await withCheckedContinuation { continuation in
+            channel.flatMap { $0.closeFuture }.whenComplete { _ in continuation.resume() }
+        }
+    }
+
+    /// Frees the port on Linux although a child process still has a copy of the descriptor, as it does after its fork.
+    private static func stopListening(_ descriptor: CInt) { _ = shutdown(descriptor, CInt(SHUT_RDWR)) }
 
     private static func port(of descriptor: CInt) -> Int {
         var storage = sockaddr_storage()
@@ -59,6 +108,4 @@ struct ListeningSocket {
         let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
         return copy >= 0 ? copy : nil
     }
-
-    static func close(_ descriptor: CInt) { _ = RaftPlatform.close(descriptor) }
 }

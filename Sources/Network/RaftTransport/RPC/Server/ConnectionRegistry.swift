@@ -191,15 +191,12 @@ final class ConnectionRegistry: Sendable {
 
     var count: Int { state.withLock { $0.live.count } }
 
-    /// Adds the listener's own channel to those that ``waitUntilClosed()`` waits for.
-    func note(_ listener: any Channel) { state.withLock { $0.closing.append(listener) } }
-
     /// Asks every connection to end, and closes those that have not ended within `grace`.
     func retireAll(_ reason: String, grace: TimeAmount) {
         let live = state.withLock { state -> [Live] in
             guard !state.isClosed else { return [] }
             state.isClosed = true
-            state.closing += state.live.values.map(\.channel)
+            state.closing = state.live.values.map(\.channel)
             return Array(state.live.values)
         }
         for item in live {

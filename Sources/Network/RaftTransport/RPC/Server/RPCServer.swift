@@ -35,12 +35,9 @@ public final class RPCServer: Sendable {
         var roles: [ApplicationProtocol: Set<CertificateRole>] = [:]
         var onRefusal: (@Sendable (_ address: String, _ reason: String) -> Void)?
         var generation: (@Sendable () -> ClusterGeneration?)?
-        var listener: (any Channel)?
         var refusesMembers = false
         /// The connections of clients that wait; nil while they are served at once.
         var held: [Block]?
-        var isStarted = false
-        var isStopped = false
         var refusals = RefusalLog()
         var stalls = RefusalLog()
     }
@@ -53,7 +50,7 @@ public final class RPCServer: Sendable {
     let metrics: TransportMetrics
     private let group: any EventLoopGroup
     private let handshakes: (any EventLoopGroup)?
-    private let descriptor: CInt
+    private let socket: ListeningSocket
     private let logger: Logger
     private let state = Locked(State())
 
@@ -84,9 +81,8 @@ public final class RPCServer: Sendable {
             )
         }
         try limits.validate()
-        let socket = try ListeningSocket(Endpoint(endpoint))
+        socket = try ListeningSocket(Endpoint(endpoint))
         self.endpoint = endpoint
-        descriptor = socket.descriptor
         port = socket.port
         self.tls = tls
         self.group = group
@@ -97,13 +93,6 @@ public final class RPCServer: Sendable {
         callShares = CallQuotas(maximum: limits.maximumCallsInFlightPerCaller)
         memory = MemoryAccount(limits)
         logger = Logger(label: label)
-    }
-
-    deinit {
-        let (listener, wasIdle) = state.withLock { ($0.listener, !$0.isStarted && !$0.isStopped) }
-        listener?.close(promise: nil)
-        // Once the server has started, the channel owns the socket.
-        if wasIdle { ListeningSocket.close(descriptor) }
     }
 
     /// Starts serving a purpose. May be called before and after ``start()``. Connections for other purposes are refused
@@ -224,13 +213,7 @@ public final class RPCServer: Sendable {
 
     /// Starts accepting connections. Further calls do nothing.
     public func start() {
-        let begins = state.withLock { state in
-            guard !state.isStarted, !state.isStopped else { return false }
-            state.isStarted = true
-            return true
-        }
-        guard begins else { return }
-        ServerBootstrap(group: handshakes ?? group)
+        let bootstrap = ServerBootstrap(group: handshakes ?? group)
             .serverChannelInitializer { [weak self] channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(
@@ -243,46 +226,21 @@ public final class RPCServer: Sendable {
             .childChannelInitializer { [weak self] channel in
                 channel.eventLoop.makeCompletedFuture { try self?.accepted(channel) ?? channel.close(promise: nil) }
             }
-            .withBoundSocket(descriptor)
-            .whenComplete { [weak self, logger] result in
-                switch result {
-                case .success(let channel):
-                    // The server may have been stopped or released in the meantime.
-                    if self?.keep(channel) != true { channel.close(promise: nil) }
-                case .failure(let error): logger.error("cannot accept connections: \(error)")
-                }
-            }
-    }
-
-    private func keep(_ channel: any Channel) -> Bool {
-        state.withLock { state in
-            guard !state.isStopped else { return false }
-            state.listener = channel
-            return true
-        }
+        socket.accept(with: bootstrap)?.whenFailure { [logger] in logger.error("cannot accept connections: \($0)") }
     }
 
     /// Stops accepting, and closes every connection. Each client is notified, and open calls have one second to finish.
-    /// Returns when all connections are closed.
+    /// Returns when the port is free and all connections are closed.
     public func stop() async {
         beginStop()
+        await socket.waitUntilClosed()
         await connections.waitUntilClosed()
     }
 
     /// Does the same as ``stop()`` without waiting for it.
     func beginStop() {
-        let (listener, wasIdle) = state.withLock { state -> ((any Channel)?, Bool) in
-            let wasIdle = !state.isStarted && !state.isStopped
-            state.isStopped = true
-            (state.services, state.held) = ([:], nil)
-            defer { state.listener = nil }
-            return (state.listener, wasIdle)
-        }
-        if wasIdle { ListeningSocket.close(descriptor) }
-        if let listener {
-            connections.note(listener)
-            listener.close(promise: nil)
-        }
+        state.withLock { ($0.services, $0.held) = ([:], nil) }
+        socket.close()
         connections.retireAll("the server is stopping", grace: .seconds(1))
     }
 
