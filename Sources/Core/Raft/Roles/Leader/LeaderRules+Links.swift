@@ -97,7 +97,12 @@ extension LeaderRules {
         let doubt = max(LinkWatch.longestDelay(state.timing), state.settings.maximumBackoff)
         let wait = (doubt + state.settings.steadyInterval) * state.resignations.factor(now: state.now)
         guard state.now - since >= wait else { return }
-        passIfPossible(.reachesMore, state, &effects) { better.contains($0.peer) }
+        // The wait may have begun with the failure of another voter, so each one must have been silent for that long.
+        let voters = state.membership.current?.voters ?? []
+        let silentCount = voters.compactMap(position).count { state.now - progress[$0].contact.answeredAt >= doubt }
+        passIfPossible(.reachesMore, state, &effects) { peer in
+            better.contains(peer.peer) && voters.count(where: (peer.facts.missingPeers ?? []).contains) < silentCount
+        }
         if transfer != nil { state.resignations.note(now: state.now) }
     }
 }
