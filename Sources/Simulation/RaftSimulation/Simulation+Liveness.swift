@@ -252,8 +252,11 @@ extension Simulation {
         // Wait for delayed messages of earlier faults, for example a TimeoutNow that took two seconds.
         let isLate = profile.network.strayPerMille > 0 || profile.faults.contains(.clogs)
         let timeout = presentTimeout
+        let settledLeader = leader(of: core)?.id
         try run(for: isLate ? max(timeout * 4, .milliseconds(2500)) : timeout)
         try waitForLinkReports(core)
+        // After a handover that was still due, a preferred member must get the leadership back (L10).
+        if leader(of: core)?.id != settledLeader { try settle(core) }
         let measured = scheduler.now + .seconds(30)
         while scheduler.now < measured, leader(of: core).map({ mayYield($0.id, among: core) }) == true {
             try run(for: .milliseconds(500))
