@@ -20,14 +20,18 @@ struct ListeningSocketTests {
 
     /// The descriptors of this process that are bound to the test's address.
     private func boundDescriptors() throws -> [CInt] {
-        let wanted = try SocketAddress(ipAddress: ip, port: Self.port)
+        // Some builds take `sockaddr_in` from a C module of NIO and hide its fields, so this compares its bytes.
+        let portAndHost = 2..<8
+        let wanted = try SocketAddress(ipAddress: ip, port: Self.port).withSockAddr {
+            Array(UnsafeRawBufferPointer(start: $0, count: $1))
+        }
         return try FileManager.default.contentsOfDirectory(atPath: "/dev/fd").compactMap { CInt($0) }.filter { file in
-            var address = sockaddr_in()
-            var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-            let result = withUnsafeMutablePointer(to: &address) {
-                $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(file, $0, &length) }
+            var address = [UInt8](repeating: 0, count: wanted.count)
+            var length = socklen_t(address.count)
+            let result = address.withUnsafeMutableBytes {
+                getsockname(file, $0.bindMemory(to: sockaddr.self).baseAddress, &length)
             }
-            return result == 0 && address.sin_family == AF_INET && SocketAddress(address) == wanted
+            return result == 0 && address[portAndHost] == wanted[portAndHost]
         }
     }
 
