@@ -6,21 +6,14 @@ final class VoteLink: PeerLinkObserver, Sendable {
         /// The incarnation of the voter at the other end, if the transport reports it.
         var incarnation: Incarnation?
         var isClosed = false
-        /// Whether the vote of that incarnation counts. Another incarnation may be admitted only because it knows a
-        /// newer configuration.
-        var isVoter = true
         /// The latest request, kept until the link opens. Earlier ones are obsolete.
         var waiting: PeerRequest?
-
-        func mayAsk(_ request: PeerRequest) -> Bool {
-            guard case .vote = request else { return true }
-            return isVoter
-        }
     }
     private let peer: NodeID
     let address: String
     private let mailbox: MessageQueue<Message>
-    /// Whether the vote of an incarnation counts.
+    /// Whether the vote of an incarnation counts. Another incarnation may be admitted only because it knows a newer
+    /// configuration.
     private let isVoter: @Sendable (Incarnation) -> Bool
     private let state = Locked(State())
 
@@ -45,16 +38,23 @@ final class VoteLink: PeerLinkObserver, Sendable {
             state.link = link
             return (state.isClosed, state.isOpen ? state.waiting.take() : nil)
         }
-        if isClosed { link.close() } else if let request { link.send(request) }
+        if isClosed { link.close() } else if let request { send(request, on: link) }
     }
 
     func ask(_ request: PeerRequest) {
         let link = state.withLock { state -> (any PeerLink)? in
-            if state.isOpen { return state.mayAsk(request) ? state.link : nil }
+            if state.isOpen { return state.link }
             state.waiting = request
             return nil
         }
-        link?.send(request)
+        if let link { send(request, on: link) }
+    }
+
+    /// Drops a request for a vote that would not count. That is decided for each request, because a link that was
+    /// opened to a learner stays open when the learner gets its vote.
+    private func send(_ request: PeerRequest, on link: any PeerLink) {
+        if case .vote = request, let incarnation, !isVoter(incarnation) { return }
+        link.send(request)
     }
 
     func close() {
@@ -66,15 +66,12 @@ final class VoteLink: PeerLinkObserver, Sendable {
     }
 
     func linkOpened(_ incarnation: Incarnation) {
-        let isVoter = incarnation.rawValue == 0 || isVoter(incarnation)
         let (link, request) = state.withLock { state in
             state.isOpen = true
-            state.isVoter = isVoter
             if incarnation.rawValue != 0 { state.incarnation = incarnation }
-            if let waiting = state.waiting, !state.mayAsk(waiting) { state.waiting = nil }
             return (state.link, state.link == nil ? nil : state.waiting.take())
         }
-        if let link, let request { link.send(request) }
+        if let link, let request { send(request, on: link) }
     }
 
     func linkReceived(_ reply: PeerReply) { mailbox.post(.reply(reply, from: peer)) }

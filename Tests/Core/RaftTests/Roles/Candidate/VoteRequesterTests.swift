@@ -72,6 +72,26 @@ struct VoteRequesterTests {
         #expect(stage.sent(to: 2) == [1], "the new incarnation is not the one that has the vote")
     }
 
+    @Test("A link that was opened before the member's vote counted carries requests for that vote later")
+    func countedLater() {
+        let stage = Stage()
+        stage.counted.withLock { $0 = false }
+        stage.requester.assumeIsolated { $0.ask(2, .readIndex(ReadIndexRequest(term: 0, asker: 1, id: 1))) }
+        stage.counted.withLock { $0 = true }
+        stage.ask([2], round: 1)
+        #expect(stage.sent(to: 2) == [1])
+    }
+
+    @Test("A request that has waited for its link is dropped if the incarnation that answers has no vote")
+    func waitedForOtherIncarnation() {
+        let stage = Stage()
+        stage.transport.setOpens(false)
+        stage.counted.withLock { $0 = false }
+        stage.ask([2], round: 1)
+        stage.transport.links[0].observer.linkOpened(Incarnation(rawValue: 2))
+        #expect(stage.sent(to: 2) == [])
+    }
+
     @Test("A leader is probed at its address in the configuration; an unknown node is not probed")
     func probes() {
         let stage = Stage()
