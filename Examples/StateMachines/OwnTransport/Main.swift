@@ -38,7 +38,11 @@ struct Example {
         for node in nodes[..<2] { try await node.start() }
         print("after an election, the total is", try await nodes[0].propose(.init(amount: 5), options: options))
 
-        for node in nodes[..<2] { _ = try await node.triggerSnapshot() }
+        for node in nodes[..<2] {
+            // The leader has applied the write by now, but a follower may have applied nothing yet.
+            try await node.until(within: patience) { $0.lastApplied > 0 }
+            _ = try await node.triggerSnapshot()
+        }
         try await nodes[2].start()
         try await nodes[2].until(within: patience) { $0.snapshot != nil }
         print("node 3 has got a snapshot")
