@@ -115,7 +115,7 @@ struct StateComparison: Sendable {
             ? "the state of \(Self.names(others)) differs from that of \(Self.names(agreeing))"
             : "\(Self.names(others)) have different states, and it is unknown which one is right"
         return
-            "\(what), although all have applied the same entries through \(row.index). Check that they run the same build; see \"States that differ\" in docs/operations/repair.md"
+            "\(what), although all have applied the same entries through \(row.index). Check that they run the same build; see \"State divergence\" in docs/operations/repair.md"
     }
 
     private static func names(_ members: [NodeID]) -> String {
