@@ -91,7 +91,7 @@ extension RepairSimulation {
         try pass(max(end - now, .zero))
     }
 
-    /// I46: a state that most voters contradict is replaced, and reaches no other member.
+    /// I46: a state that most voters contradict is replaced. Once the leader knows of it, it reaches no other member.
     func spoilState() throws {
         // One voter with data outvotes nobody.
         guard voters.count(where: { !$0.settings.environment.isWitness }) > 2 else { return }
@@ -99,11 +99,20 @@ extension RepairSimulation {
         leaderCrashCount = 0
         world.say("the state of node \(node.id) goes wrong")
         node.flaw?.withLock { $0 = 1 }
-        try wait("I46", "node \(node.id) keeps its wrong state") {
-            if let other = world.nodes.first(where: { $0 !== node && $0.isFlawed }) {
-                throw world.failed("I46", "the wrong state of node \(node.id) has reached node \(other.id)")
+        var wrong: Set = [node.id]
+        var isKnown = false
+        try wait("I46", "the wrong state of node \(node.id) stays") {
+            if let other = world.nodes.first(where: { $0.isFlawed && !wrong.contains($0.id) }) {
+                guard !isKnown else {
+                    throw world.failed("I46", "the wrong state of node \(node.id) has reached node \(other.id)")
+                }
+                // Digests are compared only from time to time, and a snapshot may be sent before that.
+                wrong.insert(other.id)
+                let withData = voters.filter { !$0.settings.environment.isWitness }
+                isBeyondRepair = withData.count(where: \.isFlawed) * 2 >= withData.count
             }
-            return !node.isFlawed
+            isKnown = isKnown || leader?.node?.withStatus { !$0.differingMembers.isEmpty } == true
+            return isBeyondRepair || !world.nodes.contains(where: \.isFlawed)
         }
     }
 
@@ -200,8 +209,4 @@ extension RepairSimulation {
         removed.insert(node.id)
         try pass(Self.delay * 2)
     }
-}
-
-extension SimulatedNode {
-    fileprivate var isFlawed: Bool { flaw?.withLock { $0 != 0 } ?? false }
 }

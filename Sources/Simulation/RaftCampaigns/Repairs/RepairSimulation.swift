@@ -5,6 +5,8 @@ internal import RaftStorage
 /// checks of a ``Simulation`` apply, too. The same seed gives the same run.
 package final class RepairSimulation {
     static let delay = Duration.seconds(3)
+    /// How long a leader waits at least for a member that answers but stores nothing.
+    private static let shortestStall = Duration.seconds(10)
 
     let world: Simulation
     var random: RandomSource
@@ -13,6 +15,10 @@ package final class RepairSimulation {
     var removed: Set<NodeID> = []
     /// How many more leaders crash just after they have changed the configuration.
     var leaderCrashCount = 0
+    /// Whether a wrong state has reached so many voters before its detection that no majority contradicts it.
+    var isBeyondRepair = false
+    /// The last entry on the disk of each node, and since when.
+    private var stored: [NodeID: (index: LogIndex, since: Instant)] = [:]
     private var judged = LogID.zero
     private var appended = LogID.zero
 
@@ -51,12 +57,13 @@ package final class RepairSimulation {
         for id in spares { try ask(.standby(.mark(id, true))) { $0.member(id)?.isStandby == true } }
         try ask(.standby(.delay(Self.delay))) { $0.policy.standbyDelay == Self.delay }
         let episodeCount = 4
-        for _ in 0..<episodeCount {
+        for episode in 1...episodeCount {
             try settle()
             leaderCrashCount = pick([0, 0, 1, 3])
             try pick([
                 damage, damage, restoreOldCopy, silence, silence, dieWhileRejoining, doubtTogether, hang, spoilState,
             ])()
+            if isBeyondRepair { return report(faults: episode) }
         }
         try settle()
         if pick([true, false]) { try removeWhileRejoining() }
@@ -67,10 +74,15 @@ package final class RepairSimulation {
         try world.run(for: .seconds(4))
         try world.converge(core, "L4", "the logs did not converge")
         try world.checkHistory()
+        return report(faults: episodeCount)
+    }
+
+    private func report(faults: Int) -> SimulationReport {
+        let workload = world.workload
         return SimulationReport(
             events: world.scheduler.eventCount, virtualTime: now, acknowledged: workload.acknowledgedCount,
             reads: workload.readCount, unknown: workload.unknownCount, committed: world.checker.committed.count,
-            faults: episodeCount, highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace)
+            faults: faults, highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace)
     }
 
     func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
@@ -102,7 +114,8 @@ package final class RepairSimulation {
         if world.checker.committedMembers != judged { try judge() }
         guard let node = world.scheduler.lastNode.flatMap(world.node), let running = node.node else { return }
         if node.settings.environment.isRejoining { try node.discardDamagedData() }
-        let id = running.withStatus { $0.role == .leader ? $0.configurationID : .zero }
+        let (id, durable) = running.withStatus { ($0.role == .leader ? $0.configurationID : .zero, $0.durableIndex) }
+        if stored[node.id]?.index != durable { stored[node.id] = (durable, now) }
         guard id > appended else { return }
         appended = id
         guard leaderCrashCount > 0, pick([true, false]) else { return }
@@ -139,11 +152,22 @@ package final class RepairSimulation {
             let old = world.nodes.first {
                 members.member($0.id)?.isStandby == true && before.member($0.id)?.isStandby == false
             }
-            // A leader notices a return only with its next attempt to connect.
-            guard let old, old.place == new.place, !members.policy.areStandbysPaused, let outage = outages[old.id],
-                (outage.until.map { $0 + .seconds(1) } ?? now) - outage.since >= Self.delay - .milliseconds(500)
+            guard let old, old.place == new.place, !members.policy.areStandbysPaused, wasDown(old) || hasStalled(old)
             else { throw world.failed("I40", "standby \(new.id) got a vote without cause: \(members)") }
         }
+    }
+
+    private func wasDown(_ node: SimulatedNode) -> Bool {
+        guard let outage = outages[node.id] else { return false }
+        // A leader notices a return only with its next attempt to connect.
+        return (outage.until.map { $0 + .seconds(1) } ?? now) - outage.since >= Self.delay - .milliseconds(500)
+    }
+
+    /// Whether a node that an episode has hit answers, but stores nothing. A node that no episode has hit has no such excuse.
+    private func hasStalled(_ node: SimulatedNode) -> Bool {
+        guard outages[node.id] != nil || node.isFlawed, let stored = stored[node.id] else { return false }
+        return stored.index.rawValue < world.checker.committed.count
+            && now - stored.since >= Self.shortestStall - .milliseconds(500)
     }
 
     /// L18: every node is a member again, the voters are in their first places, and all others are standbys.
@@ -170,6 +194,8 @@ package final class RepairSimulation {
 extension SimulatedNode {
     /// Its true zone and kind.
     var place: String { "\(settings.zone ?? "")\(settings.environment.isWitness ? " witness" : "")" }
+
+    var isFlawed: Bool { flaw?.withLock { $0 != 0 } ?? false }
 
     var damagedData: DamagedData { DamagedData(in: path, cluster: settings.cluster, node: id, fileSystem: fileSystem) }
 
