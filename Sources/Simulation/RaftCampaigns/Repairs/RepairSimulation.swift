@@ -163,9 +163,9 @@ package final class RepairSimulation {
         return (outage.until.map { $0 + .seconds(1) } ?? now) - outage.since >= Self.delay - .milliseconds(500)
     }
 
-    /// Whether a node that an episode has hit answers, but stores nothing. A node that no episode has hit has no such excuse.
+    /// Whether a node stores nothing because it waits for the repair of its state, with a full backlog.
     private func hasStalled(_ node: SimulatedNode) -> Bool {
-        guard outages[node.id] != nil || node.isFlawed, let stored = stored[node.id] else { return false }
+        guard node.isFlawed, let stored = stored[node.id] else { return false }
         return stored.index.rawValue < world.checker.committed.count
             && now - stored.since >= Self.shortestStall - .milliseconds(500)
     }

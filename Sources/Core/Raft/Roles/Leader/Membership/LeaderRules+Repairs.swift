@@ -132,7 +132,10 @@ extension LeaderRules {
         var (since, fault) = (state.now, "")
         if !isInContact(peer.peer, state) {
             (since, fault) = (peer.contact.answeredAt, "has been silent")
-        } else if peer.cannotStore || DataCopies(configuration, progress, state).isAbsent(peer.peer) {
+        } else if peer.cannotStore
+            || (!peer.relay.mayBeAtFault(now: state.now)
+                && DataCopies(configuration, progress, state).isAbsent(peer.peer))
+        {
             fault = "has been unable to store entries"
         } else if peer.facts.isTrapped {
             fault = "has been unable to run its program"

@@ -25,6 +25,9 @@ struct Relay: Sendable {
 
     /// Below this, what a relay saves is less than what it costs.
     fileprivate static let minimumBytes = 1 << 10
+
+    /// Whether a relay may be the reason why the peer stores nothing: one is sending, or the leader has just taken over.
+    func mayBeAtFault(now: Instant) -> Bool { snapshotSender != nil || now < pausedUntil }
 }
 
 extension Progress {
