@@ -13,7 +13,8 @@ package enum Ports {
         var ports: [UInt16] = []
         for _ in 0..<10_000 where ports.count < count {
             let port = UInt16.random(in: range)
-            if isFree(port), given.withLock({ $0.insert(port).inserted }) { ports.append(port) }
+            // The probe listens for a moment, so it must not touch a port that a node is about to take.
+            if given.withLock({ $0.insert(port).inserted }), isFree(port) { ports.append(port) }
         }
         guard ports.count == count else {
             throw Failure(
@@ -27,7 +28,11 @@ package enum Ports {
     package static func isFree(_ port: UInt16) -> Bool {
         let file = raft_socket(AF_INET)
         guard file >= 0 else { return false }
-        defer { close(file) }
+        defer {
+            // A child that another thread is just starting has a copy of the socket, which would go on listening.
+            shutdown(file, CInt(SHUT_RDWR))
+            close(file)
+        }
         var one: Int32 = 1
         setsockopt(file, SOL_SOCKET, SO_REUSEADDR, &one, socklen_t(MemoryLayout<Int32>.size))
         var address = sockaddr_in()
