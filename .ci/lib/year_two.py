@@ -204,7 +204,8 @@ class Operator:
         self.sites[4].sh("raft health --timeout 5m")
         sh("cp -p prod/member-3* stolen")
         hints = sh(quoted("members", "Remove a member", "raft bundle remove d --folder prod", {"remove d": "remove c"})).splitlines()
-        sh(hints[1].split(": ")[1] + " --timeout 5m")
+        # The manual says to repeat it. It refuses until every host has connected to the new one.
+        until("machine 3 is retired", lambda: sh(hints[1].split(": ")[1] + " --timeout 5m") is not None, seconds=360)
         hint = sh(f"cd prod && {hints[2].split(': ')[1]} 2>&1")
         sh("cd prod && raft cert revoke --context . " + hint.split("repeat this command with ")[1].splitlines()[0])
         self.revoked["member"].append("stolen/member-3")
