@@ -93,8 +93,9 @@ extension RepairSimulation {
 
     /// I46: a state that most voters contradict is replaced. Once the leader knows of it, it reaches no other member.
     func spoilState() throws {
+        var votersWithData: [SimulatedNode] { voters.filter { !$0.settings.environment.isWitness } }
         // One voter with data outvotes nobody.
-        guard voters.count(where: { !$0.settings.environment.isWitness }) > 2 else { return }
+        guard votersWithData.count > 2 else { return }
         let node = pick(world.nodes.filter { !$0.settings.environment.isWitness })
         leaderCrashCount = 0
         world.say("the state of node \(node.id) goes wrong")
@@ -108,8 +109,7 @@ extension RepairSimulation {
                 }
                 // Digests are compared only from time to time, and a snapshot may be sent before that.
                 wrong.insert(other.id)
-                let withData = voters.filter { !$0.settings.environment.isWitness }
-                isBeyondRepair = withData.count(where: \.isFlawed) * 2 >= withData.count
+                isBeyondRepair = votersWithData.count(where: \.isFlawed) * 2 >= votersWithData.count
             }
             isKnown = isKnown || leader?.node?.withStatus { !$0.differingMembers.isEmpty } == true
             return isBeyondRepair || !world.nodes.contains(where: \.isFlawed)

@@ -63,7 +63,10 @@ package final class RepairSimulation {
             try pick([
                 damage, damage, restoreOldCopy, silence, silence, dieWhileRejoining, doubtTogether, hang, spoilState,
             ])()
-            if isBeyondRepair { return report(faults: episode) }
+            if isBeyondRepair {
+                try world.checkHistory(isCutShort: true)
+                return report(faults: episode, excuse: .lostData)
+            }
         }
         try settle()
         if pick([true, false]) { try removeWhileRejoining() }
@@ -77,12 +80,13 @@ package final class RepairSimulation {
         return report(faults: episodeCount)
     }
 
-    private func report(faults: Int) -> SimulationReport {
+    private func report(faults: Int, excuse: SimulationReport.Excuse? = nil) -> SimulationReport {
         let workload = world.workload
         return SimulationReport(
             events: world.scheduler.eventCount, virtualTime: now, acknowledged: workload.acknowledgedCount,
             reads: workload.readCount, unknown: workload.unknownCount, committed: world.checker.committed.count,
-            faults: faults, highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace)
+            faults: faults, highestTerm: world.checker.termHighest, marks: world.tally.marks, trace: world.trace,
+            excuse: excuse)
     }
 
     func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
