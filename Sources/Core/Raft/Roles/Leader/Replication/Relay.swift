@@ -26,7 +26,7 @@ struct Relay: Sendable {
     /// Below this, what a relay saves is less than what it costs.
     fileprivate static let minimumBytes = 1 << 10
 
-    /// Whether a relay may be the reason why the peer stores nothing: one is sending, or the leader has just taken over.
+    /// Whether a relay may be the reason why the peer stores nothing: one is sending a snapshot, or has just failed.
     func mayBeAtFault(now: Instant) -> Bool { snapshotSender != nil || now < pausedUntil }
 }
 
