@@ -11,16 +11,16 @@ final class EffectThreads: TaskExecutor {
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        let addsThread = state.withLock { state in
+        // Swift does not retain an executor during this call. Once the lock is released, another thread can finish the
+        // task and free this object, so nothing may follow the lock.
+        state.withLock { state in
             state.jobs.append(job)
-            guard state.threadCount < maximumCount else { return false }
+            guard state.threadCount < maximumCount else { return }
             state.threadCount += 1
-            return true
-        }
-        guard addsThread else { return }
-        // A serial queue gets a thread even if all processors are busy.
-        DispatchQueue(label: "raft-effects").async { [self] in
-            while let job = next() { job.runSynchronously(on: asUnownedTaskExecutor()) }
+            // A serial queue gets a thread even if all processors are busy.
+            DispatchQueue(label: "raft-effects").async { [self] in
+                while let job = next() { job.runSynchronously(on: asUnownedTaskExecutor()) }
+            }
         }
     }
 
