@@ -57,10 +57,7 @@ package final class GridLoop: Loop {
         }
     }
 
-    package func enqueue(_ job: consuming ExecutorJob) {
-        let job = UnownedJob(job)
-        base.post(Block { [self] in job.runSynchronously(on: asUnownedSerialExecutor()) })
-    }
+    package func enqueue(_ job: consuming ExecutorJob) { post(job: job) }
 
     package func checkIsolated() { base.checkIsolated() }
     package func isIsolatingCurrentContext() -> Bool? { base.isIsolatingCurrentContext() }

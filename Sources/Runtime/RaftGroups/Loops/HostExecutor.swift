@@ -17,10 +17,7 @@ final class HostExecutor: Loop {
     func post(_ unit: any Activated) { base.post(unit) }
     func after(_ delay: Duration, _ unit: any Activated) { base.after(delay, unit) }
 
-    func enqueue(_ job: consuming ExecutorJob) {
-        let job = UnownedJob(job)
-        base.post(Block { [self] in job.runSynchronously(on: asUnownedSerialExecutor()) })
-    }
+    func enqueue(_ job: consuming ExecutorJob) { post(job: job) }
 
     func checkIsolated() {
         if isIsolatingCurrentContext() != true { base.checkIsolated() }

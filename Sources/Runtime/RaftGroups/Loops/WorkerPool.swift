@@ -187,10 +187,7 @@ private final class PooledLoop: Loop {
 
     func after(_ delay: Duration, _ unit: any Activated) { pool.timers.after(delay, Block { [self] in post(unit) }) }
 
-    func enqueue(_ job: consuming ExecutorJob) {
-        let job = UnownedJob(job)
-        post(Block { [self] in job.runSynchronously(on: asUnownedSerialExecutor()) })
-    }
+    func enqueue(_ job: consuming ExecutorJob) { post(job: job) }
 
     func checkIsolated() { precondition(isIsolatingCurrentContext() == true, "not on this loop of a host's pool") }
     func isIsolatingCurrentContext() -> Bool? { thread.load(ordering: .relaxed) == raft_thread_id() }

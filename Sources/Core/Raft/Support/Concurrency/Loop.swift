@@ -37,6 +37,17 @@ public protocol Loop: SerialExecutor {
     #endif
 }
 
+extension Loop {
+    /// Implements `enqueue` with ``post(_:)``.
+    package func post(job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        let unit = Block { [self] in job.runSynchronously(on: asUnownedSerialExecutor()) }
+        post(unit)
+        // Swift does not retain an executor during `enqueue`, so the job could free this loop before `post` has returned.
+        extendLifetime(unit)
+    }
+}
+
 #if os(macOS)
     extension Loop {
         public func isIsolatingCurrentContext() -> Bool? { nil }

@@ -11,11 +11,6 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     // @unchecked: mutable fields are used only while `mutex` is locked. `running` and `thread` belong to the loop's own
     // thread; `thread` is written once, before the loop is visible to others.
 
-    private enum Work {
-        case unit(any Activated)
-        case job(UnownedJob)
-    }
-
     private struct Timer: Comparable {
         var due: Duration
         var order: UInt64
@@ -28,7 +23,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     private let mutex: UnsafeMutablePointer<pthread_mutex_t>
     private let condition: UnsafeMutablePointer<pthread_cond_t>
     // Unchecked: the mutex excludes overlapping access.
-    @exclusivity(unchecked) private var pending: [Work] = []
+    @exclusivity(unchecked) private var pending: [any Activated] = []
     @exclusivity(unchecked) private var timers = Heap<Timer>()
     private var timerOrder: UInt64 = 0
     private var isStopped = false
@@ -36,7 +31,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
     private var hasEnded = false
     private var isWaiting = false
     private var isPolling = false
-    @exclusivity(unchecked) private var running: [Work] = []
+    @exclusivity(unchecked) private var running: [any Activated] = []
     private var spinner = Spinner()
     /// Tells the thread, while it polls, that there is work.
     private let hasNews = Atomic(false)
@@ -79,20 +74,18 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
 
     private static func clock() -> Duration { .nanoseconds(raft_clock()) }
 
-    public func post(_ unit: any Activated) { add(.unit(unit)) }
+    public func enqueue(_ job: consuming ExecutorJob) { post(job: job) }
 
-    public func enqueue(_ job: consuming ExecutorJob) { add(.job(UnownedJob(job))) }
-
-    private func add(_ work: Work) {
+    public func post(_ unit: any Activated) {
         pthread_mutex_lock(mutex)
         let isLate = hasEnded
-        if !isLate { pending.append(work) }
+        if !isLate { pending.append(unit) }
         let (wake, tell) = (isWaiting, isPolling)
         (isWaiting, isPolling) = (false, false)
         pthread_mutex_unlock(mutex)
         if tell { hasNews.store(true, ordering: .relaxed) }
         if wake { raft_condition_signal(condition) }
-        if isLate, case .unit(let unit) = work { unit.loopEnded() }
+        if isLate { unit.loopEnded() }
     }
 
     public func after(_ delay: Duration, _ unit: any Activated) {
@@ -155,12 +148,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
             }
             swap(&pending, &running)
             pthread_mutex_unlock(mutex)
-            for work in running {
-                switch work {
-                case .unit(let unit): unit.activate()
-                case .job(let job): job.runSynchronously(on: asUnownedSerialExecutor())
-                }
-            }
+            for unit in running { unit.activate() }
             running.removeAll(keepingCapacity: true)
             pthread_mutex_lock(mutex)
         }
@@ -170,7 +158,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         timers = Heap()
         hasEnded = true
         pthread_mutex_unlock(mutex)
-        for case .unit(let unit) in dropped.0 { unit.loopEnded() }
+        for unit in dropped.0 { unit.loopEnded() }
         for timer in dropped.1.unordered { timer.unit.loopEnded() }
     }
 
@@ -196,7 +184,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
         guard !timers.isEmpty else { return }
         let now = Self.clock()
         while let first = timers.min, first.due <= now {
-            pending.append(.unit(first.unit))
+            pending.append(first.unit)
             timers.removeMin()
         }
     }

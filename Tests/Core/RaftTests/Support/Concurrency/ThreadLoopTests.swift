@@ -130,6 +130,27 @@ struct ThreadLoopTests {
         for loop in posters + [loop] { loop.stop() }
     }
 
+    @Test("An actor runs on the loop, and its job can end and release the loop")
+    func actor() async {
+        actor Resident {
+            let loop: ThreadLoop
+            init(on loop: ThreadLoop) { self.loop = loop }
+            nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
+
+            func stop() -> Bool? {
+                loop.stop()
+                return loop.isIsolatingCurrentContext()
+            }
+        }
+        weak var released: ThreadLoop?
+        do {
+            let loop = ThreadLoop(name: "test")
+            released = loop
+            #expect(await Resident(on: loop).stop() == true)
+        }
+        while released != nil { await Task.yield() }
+    }
+
     @Test("A stopped loop releases whatever is posted to it", .timeLimit(.minutes(20)))
     func afterStop() async {
         let loop = ThreadLoop(name: "test")
