@@ -156,8 +156,13 @@ struct StoredShapeTests {
         return fits
     }
 
+    /// This forks more than a thousand times. In the large process of all tests, each fork would stop every other test.
     @Test("For pairs of types, the verdict agrees with really decoding each other's bytes")
-    func pairs() throws {
+    func pairs() async {
+        await #expect(processExitsWith: .success) { try StoredShapeTests().checkPairs() }
+    }
+
+    private func checkPairs() throws {
         var random = SeededGenerator(seed: 1)
         var acceptedCount = 0
         for first in leaves {
