@@ -118,6 +118,11 @@ extension Simulation {
         repair()
         var core = nodes.filter { !$0.isRotten }
         for node in nodes.filter(\.isRotten) { node.crash(losingPower: false) }
+        if checker.committedConfiguration == nil {
+            // The checker learns the initial members from a log, and faults have stopped every node before its first write.
+            for node in core { node.start() }
+            try run(for: .seconds(1))
+        }
         guard checker.canServe(core.map(\.id)) else { return [] }
         if profile.healsCoreOnly {
             // The choice depends only on the seed.
