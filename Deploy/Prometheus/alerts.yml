@@ -50,7 +50,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Groups on the host {{ $labels.instance }} make no progress"
-          description: "`raft group list` names them; see docs/operations/monitoring.md."
+          description: "`raft group list` names them; see docs/actors/operate-hosts.md."
 
       - alert: RaftMemoryFillsUp
         expr: raft_host_memory_needed_bytes / raft_host_memory_limit_bytes > 0.65
@@ -58,7 +58,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The host {{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit"
-          description: "At 80 % its groups refuse new actors and keys. The dashboard shows what grows; see docs/library/actors.md."
+          description: "At 80 % its groups refuse new actors and keys. The dashboard shows what grows; see docs/actors/operate-hosts.md."
 
       - alert: RaftMemoryShort
         expr: max_over_time(raft_host_memory_is_short[2m]) == 1
@@ -246,7 +246,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The program of {{ $labels.job }} was not deterministic, and its data may be wrong"
-          description: "`raft held list` names the actors. See 'After a divergence' in docs/operations/repair.md."
+          description: "`raft held list` names the actors. See 'After a divergence' in docs/actors/operate-hosts.md."
 
       - alert: RaftActorCallsFail
         expr: |
