@@ -19,7 +19,7 @@ struct GettingStartedTests {
 
     @Test(
         "Every Swift file in a tutorial is one that is compiled",
-        arguments: [("docs/library/getting-started.md", "Tally"), ("docs/library/nodes.md", "Votes")])
+        arguments: [("docs/actors/tutorial.md", "Tally"), ("docs/library/tutorial.md", "Votes")])
     func files(path: String, module: String) throws {
         let article = try Self.text(path)
         let shown = article.matches(of: /`([^`\n]+)`:\n\n```swift\n((?s:.*?))```\n/)

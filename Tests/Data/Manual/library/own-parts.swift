@@ -1,6 +1,14 @@
+// with: Examples/StateMachines/SQLite/Connection.swift
+// with: Examples/StateMachines/SQLite/Database.swift
+// with: Examples/StateMachines/SQLite/SQLGuard.swift
 // with: docs/library/applications.md
+import Raft
 import RaftRuntime
 import ServiceLifecycle
+
+func visit(node: RaftNode<Database>, now: String) async throws {
+    // block: _ = try await node.propose
+}
 
 func send(_ text: String, key: String) async throws {}
 
