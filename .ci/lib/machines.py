@@ -37,7 +37,7 @@ def require(what, holds):
 def step(title): print(f"{time.strftime('%T')} {title}", flush=True)
 
 
-def section(page, heading): return (REPOSITORY / f"docs/operations/{page}.md").read_text().split(f"# {heading}\n")[1].split("\n## ")[0]
+def section(page, heading): return (REPOSITORY / f"docs/{page}.md").read_text().split(f"# {heading}\n")[1].split("\n## ")[0]
 
 
 def changed(text, changes):

@@ -140,16 +140,16 @@ class Operator:
         """Sets up a new machine with its bundle."""
         site = self.sites[n] = Machine(n)
         site.sh("cat > /etc/systemd/system/raft.service.d/backups.conf", input=f"[Service]\nReadWritePaths={BACKUPS}\n")
-        if self.is_for_actors: commands = manual("deploy", ACTORS, 2)
-        else: commands = "\n".join(line for line in manual("deploy", DEPLOY, None).splitlines() if "root@10.0.0.1" in line)
+        if self.is_for_actors: commands = manual("actors/operate-hosts", ACTORS, 2)
+        else: commands = "\n".join(line for line in manual("server/run", DEPLOY, None).splitlines() if "root@10.0.0.1" in line)
         sh(machines.changed(commands, {"10.0.0.1": site.address, "a.bundle": f"{NAMES[n]}.bundle", "--bootstrap": start}))
         return site
 
     def deploy(self):
         step("day 0: deploy")
-        line = manual("deploy", ACTORS, 1).strip() + " --set RAFT_METRICS=0.0.0.0:7101" if self.is_for_actors else manual("deploy", DEPLOY).strip()
+        line = manual("actors/operate-hosts", ACTORS, 1).strip() + " --set RAFT_METRICS=0.0.0.0:7101" if self.is_for_actors else manual("server/run", DEPLOY).strip()
         sh(machines.changed(line, {f"=10.0.0.{n}@": f"={address(n)}@" for n in (1, 2, 3)}) + " " + SETTINGS)
-        sh("cd prod\n" + manual("authorities", "Set it up with bundles"))
+        sh("cd prod\n" + manual("operations/own-ca", "Set it up with bundles"))
         for name in "eve", "mallory": sh(f"cd prod && raft cert issue --cluster prod --role admin --name {name} --days 3650")
         sh("cp -p prod/admin-{eve,mallory}* stolen")
         for n in 1, 2, 3: self.begin(n, "--bootstrap")
@@ -158,7 +158,7 @@ class Operator:
         for site in self.sites.values(): sh(f"raft cert reload --context {context('thief', site, 'stolen', 'admin-eve')}")
 
     def revoke(self, name, code=0):
-        command = manual("security", "Revoke a certificate", 0, {"client-app.pem": f"admin-{name}.pem"})
+        command = manual("operations/security", "Revoke a certificate", 0, {"client-app.pem": f"admin-{name}.pem"})
         sh(f"cd prod; set +e\n{command}[ $? = {code} ]")
         self.revoked["admin"].append(f"stolen/admin-{name}")
 
@@ -174,10 +174,10 @@ class Operator:
         step("day 360: renew everything")
         set_day(360)
         require("the status warns the operator", "the administrator in the context file" in sh(f"{self.status} 2>&1"))
-        sh(quoted("security", RENEW, "raft bundle update --folder prod --renew"))
+        sh(quoted("operations/security", RENEW, "raft bundle update --folder prod --renew"))
         for n, site in self.sites.items():
             site.receive(f"prod/{NAMES[n]}.bundle")
-            site.sh(quoted("security", RENEW, "raft bundle install a.bundle --replace", {"a.bundle": f"{NAMES[n]}.bundle"}))
+            site.sh(quoted("operations/security", RENEW, "raft bundle install a.bundle --replace", {"a.bundle": f"{NAMES[n]}.bundle"}))
         until("the warnings end", lambda: re.findall(r".*expire.*", sh(f"{self.status} 2>&1")), [], 30)
         self.check()
         step("day 400: the first certificates have expired")
@@ -190,20 +190,20 @@ class Operator:
         for n in 1, 2:
             step(f"replace machine {n}, which is dead")
             self.sites[n].lose()
-            remove = manual("members", "Replace a dead member", 0, {"remove 2": f"remove {n} --timeout 60s"})
-            add = manual("members", "Replace a dead member", 2, {"add 2 10.0.0.2:7001": f"add {n} {address(n)}", "promote 2": f"promote {n}"})
+            remove = manual("operations/members", "Replace a dead member", 0, {"remove 2": f"remove {n} --timeout 60s"})
+            add = manual("operations/members", "Replace a dead member", 2, {"add 2 10.0.0.2:7001": f"add {n} {address(n)}", "promote 2": f"promote {n}"})
             if not self.is_for_actors: sh(remove)
             self.check_keys(self.begin(n, "--join"))
             if not self.is_for_actors: sh(add)
             self.check()
 
         step("replace machine 3 by a further one, and revoke it")
-        hints = sh(quoted("members", "Add a member", "raft bundle add d=10.0.0.4@oslo --folder prod", {"10.0.0.4": address(4)}))
+        hints = sh(quoted("operations/members", "Add a member", "raft bundle add d=10.0.0.4@oslo --folder prod", {"10.0.0.4": address(4)}))
         self.check_keys(self.begin(4, "--join"))
         sh(hints.split("Then here: ")[1])
         self.sites[4].sh("raft health --timeout 5m")
         sh("cp -p prod/member-3* stolen")
-        hints = sh(quoted("members", "Remove a member", "raft bundle remove d --folder prod", {"remove d": "remove c"})).splitlines()
+        hints = sh(quoted("operations/members", "Remove a member", "raft bundle remove d --folder prod", {"remove d": "remove c"})).splitlines()
         # The manual says to repeat it. It refuses until every host has connected to the new one.
         until("machine 3 is retired", lambda: sh(hints[1].split(": ")[1] + " --timeout 5m") is not None, seconds=360)
         hint = sh(f"cd prod && {hints[2].split(': ')[1]} 2>&1")
@@ -223,7 +223,7 @@ class Operator:
     def restore(self, site, members, flags):
         """Returns the generation id."""
         site.receive("backup")
-        return generation(site.sh(manual("backup", "Restore a backup", 0, {
+        return generation(site.sh(manual("operations/backup", "Restore a backup", 0, {
             "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001": members, "--supersede": flags})))
 
     def practice(self):
@@ -246,7 +246,7 @@ class Operator:
             self.check()
 
         if not self.is_for_actors:
-            clone.sh(manual("repair", "Recover after losing a majority", 0, {"--into": f"--drill --address {address(9)} --into"}), input="prod\n")
+            clone.sh(manual("operations/repair", "Recover after losing a majority", 0, {"--into": f"--drill --address {address(9)} --into"}), input="prod\n")
             look("recovered")
         self.restore(clone, f"1={address(9)}", "--drill")
         look("restored")
@@ -262,7 +262,7 @@ class Operator:
             return ids.pop()
 
         step("restore on the same machines")
-        for site in self.sites.values(): site.sh(quoted("backup", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
+        for site in self.sites.values(): site.sh(quoted("operations/backup", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
         self.check_backups()
         self.keeps_all, self.total = False, self.saved
         self.generation = restore(self.sites.values(), "--supersede")

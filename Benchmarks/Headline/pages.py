@@ -45,7 +45,7 @@ def headlines(figures: dict[str, Figures]) -> list[Headline]:
         ours = library["ours"]
         theirs = library.get("hashicorp", {})
         peer = "hashicorp/raft"
-        rows += [Headline("writes to [the manual's state machine](docs/library/nodes.md), at the leader",
+        rows += [Headline("writes to [the manual's state machine](docs/library/tutorial.md), at the leader",
                           ours["leader"], peer, theirs.get("leader"), "state machine"),
                  Headline("the same from all three nodes", ours["spread"], f"{peer}, at the leader", theirs.get("leader")),
                  Headline("the same from one caller", ours["alone"], peer, theirs.get("alone"), "state machine, one caller")]
@@ -127,8 +127,6 @@ def replace_blocks(page: Path, blocks: dict[str, str]) -> None:
 def write(root: Path, results: Results) -> None:
     blocks = {"origin": origin(list(current_parts(results).values()))}
     for name in TABLES:
-        if name != "wan":
-            blocks |= part_blocks(results, name, page_has_origin=True)
+        blocks |= part_blocks(results, name, page_has_origin=name != "wan")
     replace_blocks(root / "docs/reference/performance.md", blocks)
-    replace_blocks(root / "docs/operations/data-centers.md", part_blocks(results, "wan", page_has_origin=False))
     replace_blocks(root / "README.md", {"figures": readme_block(results)})

@@ -45,7 +45,7 @@ struct EtcdFlagsTests {
             Set(text.split { !$0.isLetter && $0 != "-" }.filter { $0.hasPrefix("--") })
         }
         let ours = options(in: ServeCommand<ServedNode>.helpMessage(columns: 1000))
-        let page = Repository.file("docs/server/etcd-flags-and-metrics.md")
+        let page = Repository.file("docs/reference/etcd-flags.md")
         let lines = Set(try String(contentsOf: page, encoding: .utf8).split(separator: "\n"))
         for (names, advice) in EtcdFlags.server {
             #expect(options(in: advice).subtracting(ours) == [])
