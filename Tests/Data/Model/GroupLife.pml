@@ -1,4 +1,4 @@
-// The life of one name on three hosts. docs/internals/group-life.md describes the rules and this model.
+// The life of one name on three hosts. docs/internals/safety/group-life.md describes the rules and this model.
 //
 // Each answer, each decision and each effect on another host is a step of its own. A caller may decide with any of the
 // answers missing, or give up. Raft is one step, in which a majority votes and commits; any running replica may lead.

@@ -1,7 +1,7 @@
 // Raft with the added rules. A file in Searches/ describes a cluster and includes this one; .ci/checks/model runs them all.
 //
 // A step is one exchange between nodes, and any enabled step may come next. So a lost message, a partition and a node
-// that is down are all steps that are not taken. docs/internals/zones-and-witnesses.md lists what is left out.
+// that is down are all steps that are not taken. docs/internals/safety/zones-and-witnesses.md lists what is left out.
 
 #include "State.pml"
 #include "Trace.pml"

@@ -85,7 +85,8 @@ struct DocumentedCommandTests {
     private static let programs = ["raft", "raft-simulate"]
 
     static func documents() throws -> [(path: String, text: String)] {
-        try (["README.md"] + Repository.paths(under: "docs", endings: [".md"])).map { path in
+        let readmes = ["README.md", "Tests/Data/Scenarios/README.md"]
+        return try (readmes + Repository.paths(under: "docs", endings: [".md"])).map { path in
             (path, try String(contentsOf: Repository.file(path), encoding: .utf8))
         }
     }
