@@ -1,4 +1,4 @@
-// The vote counter of docs/library/nodes.md for hashicorp/raft, with commands in JSON. `hashicorp --votes` runs it, and
+// The vote counter of docs/library/tutorial.md for hashicorp/raft, with commands in JSON. `hashicorp --votes` runs it, and
 // vote-benchmark is the same program on swift-raft.
 package main
 

@@ -1,4 +1,4 @@
-// Compares designs for the key-value state. docs/decisions/state-store.md has the figures and the choice.
+// Compares designs for the key-value state. docs/internals/decisions.md has the figures and the choice.
 //
 //     apt-get install liblmdb-dev librocksdb-dev
 //     c++ -O2 -std=c++17 state_stores.cc -llmdb -lrocksdb -o state_stores

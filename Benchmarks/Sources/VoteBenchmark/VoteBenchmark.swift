@@ -7,7 +7,7 @@ internal import RaftRuntime
 struct VoteBenchmark: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "vote-benchmark",
-        abstract: "Measure the vote counter of docs/library/nodes.md.",
+        abstract: "Measure the vote counter of docs/library/tutorial.md.",
         discussion: """
             Three nodes run in this process with default settings, on disk, with mutual TLS. Each caller is a task that \
             votes again when it gets its answer. After a warm-up of a tenth of the time, the program prints \

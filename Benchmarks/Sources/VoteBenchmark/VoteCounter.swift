@@ -9,7 +9,7 @@ protocol VoteCounter: StateMachine, Sendable where Output == Int {
     static func vote(name: String, note: String) -> Command
 }
 
-/// The state machine of docs/library/nodes.md. Its vote also has a note, which sets the size of the command.
+/// The state machine of docs/library/tutorial.md. Its vote also has a note, which sets the size of the command.
 struct Votes: VoteCounter, Codable {
     struct Vote: ReplicatedCommand, Codable {
         var name: String

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// One test for each bug of the system that this one follows, at its version 0.7.6. The numbers are those of the
-/// docs/internals/known-bugs.md.
+/// Tests/Data/Scenarios/README.md.
 @Suite("Regressions")
 struct RegressionTests {
     typealias Leaders = LeaderRulesTests

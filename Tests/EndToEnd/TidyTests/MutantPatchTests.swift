@@ -26,7 +26,7 @@ struct MutantPatchTests {
         for file in TidyTests.sources where !file.path.hasPrefix("Sources/Simulation/") {
             for (number, line) in file.lines.enumerated() where line.contains("Mutant") {
                 breach(
-                    file.path, number + 1, "a mutant", cure: "Break the rule in a patch: see docs/internals/mutants.md."
+                    file.path, number + 1, "a mutant", cure: "Break the rule in a patch: see docs/internals/testing.md."
                 )
             }
         }

@@ -27,7 +27,7 @@ private enum FirstStore: ActorService {
     }
 }
 
-/// Makes each change of the table in docs/library/change-your-program.md.
+/// Makes each change of the table in docs/reference/safeguards.md.
 private enum SecondStore: ActorService {
     static let actors: [any ReplicatedActor.Type] = [Basket.self, Shelf.self]
     static let version: UInt32 = 2

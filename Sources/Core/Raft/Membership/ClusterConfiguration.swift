@@ -10,7 +10,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         /// The address on which the node listens, as `host:port`.
         public var address: String
         /// The only incarnation of the node that is this member, or nil if none has been bound to it yet (see
-        /// `docs/decisions/incarnations.md`).
+        /// `docs/internals/safety/incarnations.md`).
         public var incarnation: Incarnation?
         /// Whether the node should lead, may lead, or must not.
         public var preference: LeadershipPreference

@@ -358,7 +358,8 @@ enum MembershipChange {
     }
 }
 
-// The configurations by which a member rejoins, and a standby replaces a voter. See `docs/internals/membership.md`.
+// The configurations by which a member rejoins, and a standby replaces a voter.
+// See `docs/internals/safety/membership.md`.
 
 extension ClusterConfiguration {
     /// Whether a member is still bound to an incarnation that is listed as removed. That tells later leaders that it has lost

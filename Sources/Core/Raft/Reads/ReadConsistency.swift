@@ -1,4 +1,4 @@
-/// The guarantee of a read. `docs/library/reads.md` compares the levels.
+/// The guarantee of a read. `docs/library/reads-and-writes.md` compares the levels.
 ///
 /// No read writes to the log. A refused read had no effect and can be repeated.
 public enum ReadConsistency: Sendable, Hashable {

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// Checksums for the pages of an LMDB file: see docs/decisions/state-store.md. A function that returns false has found
+// Checksums for the pages of an LMDB file: see docs/internals/decisions.md. A function that returns false has found
 // damage, and has set `damaged_page`.
 
 /// What is recorded about one page. Those of the two meta pages have the transaction's id in `rows`.

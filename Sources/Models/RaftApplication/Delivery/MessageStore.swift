@@ -7,7 +7,8 @@ extension ClusterVersion {
 }
 
 /// The replicated part of the messages between actors: the messages that a group has sent and that are not known to have
-/// arrived, how far each sender's messages have arrived, and those that are parked. See docs/internals/delivery.md.
+/// arrived, how far each sender's messages have arrived, and those that are parked.
+/// See docs/internals/safety/delivery.md.
 struct MessageStore: Sendable {
     /// The entry that is being applied.
     struct Stamp {

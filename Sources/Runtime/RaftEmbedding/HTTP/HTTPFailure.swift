@@ -1,6 +1,6 @@
 /// An error as an HTTP client of actors gets it.
 struct HTTPFailure: Error {
-    /// Clients rely on these names and on their statuses: see docs/library/http.md.
+    /// Clients rely on these names and on their statuses: see docs/actors/http.md.
     enum Reason: String {
         case malformed, invalidJSON, invalidID, invalidKey, invalidParameter, notAQuery
         case notAuthorized, unknownPath, unknownKind, unknownCall, wrongMethod

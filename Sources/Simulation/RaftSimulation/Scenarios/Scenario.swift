@@ -3,7 +3,7 @@ internal import Raft
 /// A scripted test of a cluster, written as text with one statement per line. It runs the production nodes in the
 /// simulation.
 ///
-/// docs/internals/scenarios.md describes the language. All invariants are checked after every event, whatever the
+/// Tests/Data/Scenarios/README.md describes the language. All invariants are checked after every event, whatever the
 /// text expects. The same text always runs the same way.
 public struct Scenario: Sendable {
     /// The file name.

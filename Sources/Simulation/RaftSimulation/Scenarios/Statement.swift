@@ -1,6 +1,6 @@
 internal import Raft
 
-/// One statement of a scenario. docs/internals/scenarios.md describes the language.
+/// One statement of a scenario. Tests/Data/Scenarios/README.md describes the language.
 indirect enum Statement: Sendable {
     // Settings, before the first other statement.
     case setting(ScenarioSettings.Change)

@@ -6,7 +6,8 @@
 ///   reply.
 /// - Ids that the old cluster created after the snapshot (sessions, revisions, leases) do not exist in the new one.
 /// - The members are those of the list. Each has a vote, and none is bound to an incarnation yet, as after a bootstrap
-///   (`docs/decisions/incarnations.md`). The old cluster's members, removed members, leadership preferences and leases are forgotten.
+///   (`docs/internals/safety/incarnations.md`). The old cluster's members, removed members, leadership preferences
+///   and leases are forgotten.
 ///
 /// The new cluster has its own generation id (``Hello/bootstrap``), a checksum of the snapshot, the cluster's name and
 /// the members. Members that were restored from another file or with another list therefore refuse each other, and so

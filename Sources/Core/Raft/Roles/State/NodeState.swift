@@ -98,7 +98,7 @@ struct NodeState: ~Copyable, Sendable {
     // MARK: Membership
     /// Whether this node's log began with a leader's entries or snapshot, and not with a bootstrap. Such a node may be
     /// a member that has lost its disk, so it has no vote until a configuration binds its incarnation
-    /// (`docs/decisions/incarnations.md`).
+    /// (`docs/internals/safety/incarnations.md`).
     private(set) var joinedExistingCluster: Bool
     /// The id of the cluster's history, as recorded on disk once it was committed.
     private var keptHistoryID: UInt64?

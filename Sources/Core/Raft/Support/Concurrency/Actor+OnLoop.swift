@@ -35,7 +35,7 @@ extension Actor {
     /// Runs `body` isolated to this actor. The caller must already be on the actor's loop, so no hop is needed.
     ///
     /// Debug builds check each call. Release builds rely on ``Loop/checkActivation()``, because the runtime's check takes
-    /// a twelfth of a write's time. See `docs/decisions/cost-of-a-call.md`.
+    /// a twelfth of a write's time. See `docs/internals/decisions.md`.
     ///
     /// `body` must not capture the isolated `self` of another actor: that crashes Debian's Swift 6.2.
     @inline(__always)

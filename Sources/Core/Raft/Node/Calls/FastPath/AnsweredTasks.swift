@@ -6,7 +6,7 @@ internal import Synchronization
 ///
 /// A continuation would put each task into the pool's queue, which costs more than a write in memory. Here a *runner* in
 /// that queue takes tasks until none is left. ``RunnerRules`` decides how many runners there are. See
-/// `docs/decisions/cost-of-a-call.md`.
+/// `docs/internals/decisions.md`.
 final class AnsweredTasks: Sendable {
     private enum Waiting {
         /// The queue owns this reference. The runner ends the call, so that the node's thread need not touch it.

@@ -7,7 +7,7 @@ internal import Synchronization
 /// A task on the default pool first *parks*: it hops to this actor, which is its own executor. That hands us the task's
 /// job, which ``AnsweredTasks`` runs once the answer is there. No state is isolated to the actor, so it does not matter
 /// that the job runs elsewhere. A task that has been parked for long goes on to wait in the usual way, with a
-/// continuation and a cancellation handler. See `docs/decisions/cost-of-a-call.md`.
+/// continuation and a cancellation handler. See `docs/internals/decisions.md`.
 actor GroupedCall: SerialExecutor {
     /// Stands for the call in ``Deadlines``.
     private final class Deadline: PendingCall, @unchecked Sendable {

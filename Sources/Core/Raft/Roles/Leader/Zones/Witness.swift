@@ -5,7 +5,7 @@
 // for voters with data that are absent. One that is being probed or is behind is not absent, so commits wait until it has
 // caught up. So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
 //
-// `docs/internals/zones-and-witnesses.md` has the whole argument and the model.
+// `docs/internals/safety/zones-and-witnesses.md` has the whole argument and the model.
 
 /// Whether a peer is a witness.
 struct WitnessStatus: Sendable {
