@@ -4,31 +4,34 @@ public import Raft
 public struct HostConfiguration: Sendable {
     /// The data center, rack or cloud zone of this host.
     public var zone: String?
-    /// The zones whose hosts should lead; empty for all. Give every host the same.
+    /// The zones whose hosts should lead; empty for all. Give every host the same zones.
     public var leaderZones: Set<String> = []
-    /// Whether leadership moves to the hosts that reach all voters and are near a quorum, until these lead about as many
-    /// groups each. A host can be drained in any case.
+    /// Whether leadership moves to the hosts that are in ``leaderZones``, reach all voters and are near a quorum, until
+    /// these lead about as many groups each. A host can be drained in any case.
     public var balancesLeaders = true
-    /// Whether a group without calls ends its heartbeats, and a busy one sends fewer.
+    /// Whether a group without calls quiesces (rests) and so sends no heartbeats, and whether a busy one sends fewer.
     public var restsIdleGroups = true
-    /// The size of the log above which its oldest part is freed. The log grows to twice what the groups still need if that is
-    /// more.
+    /// The size of the shared log above which its oldest part is freed, at least 32 KiB. The log grows to twice what
+    /// the groups still need if that is more. Three eighths of this size, at most 192 MiB, are reserved so that the log
+    /// can also be freed on a full disk.
     public var maximumLogBytes = 128 << 20
-    /// The memory for the entries of all groups: three quarters for uncommitted ones, the rest for recent ones.
-    /// A host of actors lowers the default to a quarter of its memory limit, but not below 32 MiB.
+    /// The memory for the entries of all groups: three quarters for uncommitted ones, the rest for recent ones. Calls
+    /// to a group that takes too much fail with `.overloaded`. A host of actors lowers the default to a quarter of its
+    /// memory limit, but not below 32 MiB.
     public var maximumMemoryBytes = 256 << 20
-    /// The memory that the process of a host of actors may use, if that is less than its container or its machine has. Near
-    /// the limit, its groups refuse messages that would create actors or idempotency keys. Only Linux is measured.
+    /// The memory that the process of a host of actors may use, if that is less than its container or its machine has.
+    /// With nil, their limit applies. Near the limit, the host's groups refuse messages that would create actors or
+    /// idempotency keys. Memory is measured only on Linux. See `docs/actors/operate-hosts.md`.
     public var memoryLimitBytes: Int?
-    /// The rate at which this host sends snapshots, two at a time; nil for no limit.
+    /// The total rate at which this host sends snapshots, two at a time. With nil there is no limit.
     public var maximumSnapshotBytesPerSecond: Int?
-    /// The `Configuration.skippedEntries` of each group, by its name. Give every host of the group the same.
+    /// The `Configuration.skippedEntries` of each group, by its name. Give every host of the group the same entries.
     public var skippedEntries: [String: Set<LogID>] = [:]
     /// Whether the groups of replicated actors move by themselves: to added hosts, into more zones, and onto new disks.
-    /// Give every host the same.
+    /// Give every host the same value.
     public var movesActorGroups = true
     /// With ``movesActorGroups``, how long a host may be silent or unable to write, or a replica stopped, before it is
-    /// replaced; nil for ever.
+    /// replaced. The time must be at least 1 s. With nil, it may last for ever.
     public var replacesHostsAfter: Duration? = .seconds(600)
 
     package var layout: GroupLayout?

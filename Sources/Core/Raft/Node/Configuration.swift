@@ -1,170 +1,200 @@
 /// The settings of one node: its identity, timing, and the limit of every queue, window and buffer.
 public struct Configuration: Sendable {
-    /// This node's id. It never changes for a data directory.
+    /// This node's id, 1 or more. It never changes for a data directory.
     public var id: NodeID
-    /// The cluster's name, as in the certificates. Peers with another name are refused.
+    /// The cluster's name, as in the certificates: 1 to 255 bytes. Peers with another name are refused.
     public var cluster: String
 
-    /// Additional addresses of members that may have moved. A member that does not answer at its address in the log is
-    /// also tried at this one; it must prove its identity as usual.
+    /// Additional addresses of members that may have moved, each of 1 to 1,024 bytes. A member that does not answer at
+    /// its address in the log is also tried at this one; it must prove its identity as usual.
     ///
     /// Use this when all members get new addresses at once and cannot tell each other: start every member with the new
     /// addresses. The elected leader then writes them into the log.
     public var addresses: [NodeID: String] = [:]
 
-    /// How long a follower waits for a leader before it starts an election. Drawn at random from this range each time
-    /// (Raft §5.2).
+    /// How long a follower waits for a leader before it starts an election. The time is drawn at random from this range
+    /// for each wait (Raft §5.2). The lower bound must be above twice ``heartbeatInterval``, and the upper bound above
+    /// the lower.
     ///
-    /// A value that you set wins over timers that the cluster has recorded. Otherwise the leader derives the timers for all
-    /// members from the round trips between them: see ``timingBounds``. Either way, a node lengthens its elections while
-    /// their answers arrive too late.
+    /// A value that you set wins over the timing that the cluster has recorded. Otherwise the leader derives the timing
+    /// for all members from the round trips between them: see ``timingBounds``. Either way, a node lengthens its
+    /// elections while their answers arrive too late.
     public var electionTimeout: ClosedRange<Duration> = .milliseconds(1000)...(.milliseconds(2000)) {
         didSet { environment.hasOwnTiming = true }
     }
-    /// How often a leader sends heartbeats. A value that you set wins, like ``electionTimeout``.
+    /// How often a leader sends heartbeats. A value that you set wins, as for ``electionTimeout``.
     public var heartbeatInterval: Duration = .milliseconds(100) { didSet { environment.hasOwnTiming = true } }
-    /// The bounds for the minimum election timeout that the leader derives from round trips and pauses. It records the
-    /// timers in the cluster's configuration, so that they are the same on every member (``ClusterTiming``). This node
-    /// never waits less than its own lower bound, whatever is recorded. Nil turns this off.
+    /// The bounds for the minimum election timeout that the leader derives from round trips and pauses. They must lie
+    /// between 20 ms and 10 min. With nil, nothing is derived.
+    ///
+    /// The leader records the timing in the cluster's configuration, so that it is the same on every member
+    /// (``ClusterTiming``). This node never waits less than its own lower bound, whatever is recorded.
     public var timingBounds: ClosedRange<Duration>? = .milliseconds(400)...(.seconds(10))
     var derivesTiming: Bool { !environment.hasOwnTiming && timingBounds != nil }
 
-    /// Whether this node, as leader, raises the version of the cluster (``ClusterVersion``) and of the program's commands
-    /// (``applicationVersion``) by itself, once every member supports the next one. Set it to false on all members before an
-    /// upgrade that you may want to take back. ``RaftNode/Membership/raiseVersion(to:ifUnchangedSince:timeout:)`` raises them
-    /// by hand.
+    /// Whether this node, as leader, raises the version of the cluster (``ClusterVersion``) and of the program's
+    /// commands (``applicationVersion``) by itself, once every member supports the next one. In RaftRuntime,
+    /// `RAFT_HOLD_CLUSTER_VERSION=1` makes the default false.
+    ///
+    /// Set it to false on all members before an upgrade that you may want to roll back: see
+    /// `docs/operations/upgrade.md`. ``RaftNode/Membership/raiseVersion(to:ifUnchangedSince:timeout:)`` raises the
+    /// versions by hand.
     public var raisesClusterVersion = true
-    /// The newest version of your commands that this program can apply. Count it up with each release that adds a command, or
-    /// a field to one. Such a command says so (``ReplicatedCommand/requiredVersion``), and is refused until every member can
-    /// apply it. `docs/library/change-your-program.md` has the steps.
+    /// The newest version of your commands that this program can apply. Increase it with each release that adds a
+    /// command, or a field to one. Such a command declares its version (``ReplicatedCommand/requiredVersion``), and is
+    /// refused until every member can apply it. `docs/library/change-your-program.md` has the steps.
     public var applicationVersion: UInt32 = 0
     /// Whether the node takes digests of a `Codable` state machine that has no ``StateMachine/stateDigest``. The leader
-    /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values on
-    /// purpose.
+    /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values
+    /// on purpose. See `docs/library/state-machines.md`.
     public var comparesCodableStates = true
-    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last run,
-    /// or its program does not fit the last one.
-    /// Members whose snapshots cover the changed entries keep the earlier state.
+    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last
+    /// run, or its program does not fit the last one. Members whose snapshots cover the changed entries keep the
+    /// earlier state. `docs/reference/safeguards.md` describes these checks.
     public var acceptsChangedReplay = false
-    /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are continued in batches. That is several times faster with
-    /// many tasks, but relies on details of Swift's runtime. So it is on by default only with compilers that were tested,
-    /// on Linux. Otherwise each task waits with an ordinary continuation.
+    /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are resumed in batches. Otherwise each task waits
+    /// with an ordinary continuation. The setting has no effect on applications.
+    ///
+    /// Batches are several times faster with many tasks, but rely on details of Swift's runtime. So the default is true
+    /// only with a tested compiler, which is Swift 6.3 on Linux.
     public var usesFastPath = isCompilerTested
     var versions: SupportedVersions {
         SupportedVersions(cluster: environment.supportedVersion, application: applicationVersion)
     }
 
-    /// The data center, rack or cloud zone of this node. The leader records it in the cluster's configuration, unless an
-    /// operator has named another one for this member.
+    /// The data center, rack or cloud zone of this node. The name has 1 to 64 bytes, no control or invisible
+    /// characters, and no space at either end.
+    ///
+    /// The leader records it in the cluster's configuration. A zone that is already recorded for this member wins. See
+    /// `docs/operations/data-centers.md`.
     public var zone: String?
-    /// How much faster or slower than real time the clock of any member may run, in millionths: 0 to 500 000. Only
-    /// ``ReadConsistency/lease`` and ``ReadConsistency/noOlderThan(_:)`` depend on it. The default, 1000 (0.1 %, or 86
-    /// s a day), is far above the drift of a clock that NTP or PTP disciplines.
+    /// How much faster or slower than real time the clock of any member may run, in millionths: 0 to 500,000. Only
+    /// ``ReadConsistency/lease`` and ``ReadConsistency/noOlderThan(_:)`` depend on it. The default is 0.1 %, or 86 s a
+    /// day, which is far above the drift of a clock that NTP or PTP disciplines.
+    ///
+    /// A lease must outlast a heartbeat: the minimum election timeout × (1 − drift) / (1 + drift) must be above
+    /// ``heartbeatInterval``.
     public var maximumClockDrift = 1000
 
-    /// The largest command, in bytes. A larger one is refused before it is proposed.
+    /// The size of the largest encoded command, up to 3.875 MiB. A larger command fails with `.tooLarge` before it is
+    /// proposed.
     public var maximumCommandBytes = 1_572_864 + 65_536
-    /// The most bytes of entries in one append message. A single larger entry is sent alone.
+    /// The most bytes of entries in one append message, up to 3.875 MiB. A single larger entry is sent alone.
     public var maximumAppendBytes = 1 << 20
-    /// The most unanswered append messages to one peer.
+    /// The most unanswered (pipelined) append messages to one peer.
     public var maximumInflightAppends = 64
-    /// The most bytes of entries in unanswered append messages to one peer. The leader sends fewer if the peer takes in
-    /// less while an answer is under way. A transport must be able to queue as many for each peer.
+    /// The most bytes of entries in unanswered append messages to one peer, up to 2 GiB. The leader sends fewer if the
+    /// peer takes in less while an answer is under way. A transport must be able to queue as many for each peer.
     public var maximumInflightBytes = 16 << 20
     /// The most proposals and reads that may wait in the node's mailbox. Above it, calls fail with `.overloaded`.
     public var maximumWaitingCalls = 65_536
-    /// The most writes forwarded to the leader that may wait for its answer, and the most bytes in them. A single
-    /// larger write is allowed. Above either limit, calls fail with `.overloaded`.
+    /// The most forwarded writes that may wait for the leader's answer. Above it, calls fail with `.overloaded`.
     public var maximumForwardedCalls = 4096
+    /// The most bytes in forwarded writes that may wait for the leader's answer, up to 12 MiB. Above it, calls fail
+    /// with `.overloaded`. A single larger write is allowed.
     public var maximumForwardedBytes = 8 << 20
-    /// The most bytes of uncommitted entries. Above it, proposals fail with `.overloaded`.
+    /// The most bytes of uncommitted entries, up to 2 GiB. Above it, proposals fail with `.overloaded`.
     public var maximumUncommittedBytes = 64 << 20
-    /// Whether entries and snapshots are compressed on their way to distant members, where that saves time. Who can both
-    /// write to the cluster and see how many bytes pass between data centers could learn something about the values that
-    /// others write at the same moment. Turn it off if that matters.
+    /// Whether entries and snapshots are compressed on their way to distant members, where that saves time. Compression
+    /// needs libzstd.
+    ///
+    /// Compressed sizes can leak data. An attacker who can both write to the cluster and observe the traffic between
+    /// data centers could learn about the values that others write at the same moment. Turn it off if that matters: see
+    /// `docs/operations/threat-model.md`.
     public var compressesForDistantMembers = true
-    /// Whether a node or host without data joins only a drill; otherwise it joins none. Never set it in production.
+    /// Whether a node or host without data joins a drill, and no other cluster. Otherwise it never joins a drill. Never
+    /// set it in production. See `docs/operations/backup.md`.
     public var joinsDrill = false
-    /// Whether effects run in a drill, too. Otherwise they wait there, because they would call the systems of production.
+    /// Whether effects run in a drill, too. Otherwise they wait there, because they would call production systems.
     public var performsEffectsInDrill = false
-    /// How many bytes of applied entries stay in memory for peers that are slightly behind.
+    /// How many bytes of applied entries stay in memory for peers that are slightly behind. It may be 0.
     public var maximumTailBytes = 32 << 20
-    /// How many entries a learner may lag behind the leader and still be promoted to voter.
+    /// How many entries a member may lag behind the leader and still be promoted to voter, or be made leader.
     public var maximumReplicationLag = 1000
     /// How long a member must be steady before it is promoted automatically, or before leadership moves to it because
-    /// it is preferred. Steady means: it answers within the minimum election timeout and lags at most
-    /// ``maximumReplicationLag`` entries. Must be above zero. A new leader measures from the start.
+    /// it is preferred. A steady member answers within the minimum election timeout, and lags at most
+    /// ``maximumReplicationLag`` entries. A new leader measures from the start. The time must be above zero.
     public var steadyInterval: Duration = .seconds(5)
-    /// How long a leader leads before it hands leadership to a preferred member on its own, and how long it waits after
-    /// a failed attempt. Must be above zero. A leader whose preference is ``LeadershipPreference/never`` does not wait.
-    /// One that is far from a quorum waits this long, too, before it hands leadership to a near member.
+    /// How long a leader waits before it transfers leadership to a preferred member, and again after a failed attempt.
+    /// A leader that is far from a quorum waits as long before it transfers leadership to a near member. A leader whose
+    /// preference is ``LeadershipPreference/never`` does not wait. The time must be above zero.
     public var preferenceInterval: Duration = .seconds(5)
-    /// Whether learners are promoted automatically if the request to add them does not say. Applies to learners that
-    /// this node adds as leader.
+    /// Whether learners are promoted to voters automatically if the request to add them does not say. It applies to
+    /// learners that this node adds as leader.
     public var promotesLearners = false
     /// The most bytes of entries in one call of the state machine.
     public var maximumApplyBytes = 4 << 20
     /// Committed entries that the state machine must skip, as if they were empty. Use it when a command stops every
-    /// member at each start, because no version can decode it or `apply` throws.
+    /// member at each start, because no version can decode it or `apply` throws: see `docs/operations/repair.md`.
     ///
-    /// The set must be the same on every member. Keep it until every member has a snapshot that covers the skipped
-    /// entries. Never skip an entry that some member has already applied. A data directory can store the set: see
-    /// `DataDirectory.skippedEntries()` in RaftStorage, and `raft log skip`.
+    /// The set must be the same on every member, and nothing checks that. Keep it until every member has a snapshot
+    /// that covers the skipped entries. Never skip an entry that some member has already applied. A data directory can
+    /// store the set: see `DataDirectory.skippedEntries()` in RaftStorage, and `raft log skip`.
     public var skippedEntries: Set<LogID> = []
     /// The pause before a failed replication stream is restarted. It doubles with each failure up to
     /// ``maximumBackoff``, with jitter.
     public var minimumBackoff: Duration = .milliseconds(20)
+    /// The longest pause before a failed replication stream is restarted. It must be at least ``minimumBackoff``.
     public var maximumBackoff: Duration = .seconds(2)
-    /// How long a client's session may be silent before it expires; it may live up to half as long again. The leader's
-    /// clock decides when to propose the expiry, and the log decides whether it happens. See ``SessionID``.
+    /// How long a client's session may be silent before it expires; it may live up to half as long again. The time must
+    /// be above the upper bound of ``electionTimeout``. The leader's clock decides when to propose the expiry, and the
+    /// log decides whether it happens. See ``SessionID``.
     public var sessionTimeout: Duration = .seconds(3600)
-    /// The most sessions at a time. One more ends the session that has been silent the longest. Every node keeps all
-    /// sessions in memory, so their replies take up to this many times ``maximumSessionReplyBytes``.
+    /// The most open sessions, up to 2³⁰. One more ends the session that has been silent the longest. Every node keeps
+    /// all sessions in memory, so their replies take up to this many times ``maximumSessionReplyBytes``, plus
+    /// ``maximumSharedReplyBytes``.
     public var maximumSessions = 4096
-    /// The most commands of one session with unacknowledged replies. Further commands are refused.
+    /// The most commands of one session with unacknowledged replies, up to 2³⁰. Further commands are refused.
     public var maximumSessionReplies = 256
-    /// The bytes of replies that each session may keep. Above this and ``maximumSharedReplyBytes`` together, its replies
-    /// with the lowest sequence numbers are dropped. A session keeps the limits that the leader had when it was registered.
+    /// The bytes of replies that each session may keep, up to 1 GiB. Above this and ``maximumSharedReplyBytes``
+    /// together, its replies with the lowest sequence numbers are dropped. A session keeps the limits that the leader
+    /// had when it was registered.
     public var maximumSessionReplyBytes = 64 << 10
-    /// The bytes of replies that all sessions together may keep beyond their own ``maximumSessionReplyBytes``. Above it,
-    /// the leader ends the least recently used of the sessions that keep more than their own. Above a 64th of it, it ends
-    /// those of them that have been silent for 30 s.
+    /// The bytes of replies that all sessions together may keep beyond their own ``maximumSessionReplyBytes``: 0 to
+    /// 1 GiB. A program's nodes and hosts with a data directory begin with 256 MiB for each group.
     ///
-    /// A program's nodes and hosts with a data directory begin with 256 MiB.
+    /// This limit ends only sessions that keep more than their own share. Above it, the leader ends the least recently
+    /// used of them. Above a 64th of it, the leader ends those that have been silent for 30 s.
     public var maximumSharedReplyBytes = 0
-    /// Receives what this node does for traced commands. Nil for no tracing, which costs nothing.
+    /// Receives the steps that this node takes for traced commands. With nil there is no tracing, which costs nothing.
+    /// See `docs/reference/audit-and-tracing.md`.
     public var tracer: (any NodeTracer)?
     /// Whether the program's own ``ReadConsistency/local`` and ``ReadConsistency/atLeast(_:)`` reads fail with
     /// ``RaftError/Code/unavailable`` until the node has applied what it had before its start, or what the cluster had when
     /// it joined. The reads of remote clients always do.
     public var refusesReadsUntilCaughtUp = false
-    /// Whether a node whose state differs from that of a majority of the voters stops serving, and replaces it with the
-    /// leader's snapshot. With a ``StateMachine/stateDigest``, set it only if every build of the program computes the same
-    /// digest. Hosts of actors have it on.
+    /// Whether a node whose state differs from that of a majority of the voters stops serving, and replaces its state
+    /// with the leader's snapshot. The key-value server and hosts of actors have it on.
+    ///
+    /// It needs snapshots, and either a `Codable` state or a ``StateMachine/stateDigest``. With a digest of your own,
+    /// set it only if every build of the program computes the same digest. See `docs/reference/safeguards.md`.
     public var replacesOutvotedState = false
 
-    /// When the node builds snapshots on its own, if its state machine supports them. ``RaftNode/triggerSnapshot()``
-    /// works with any policy.
+    /// When the node builds snapshots on its own, if its state machine supports them: as soon as one of the policy's
+    /// limits is reached. ``SnapshotPolicy/manual`` has no limits. ``RaftNode/triggerSnapshot()`` works with any
+    /// policy.
     public var snapshotPolicy = SnapshotPolicy()
-    /// How much of the log is kept before the newest snapshot's last entry, for peers that are slightly behind: at most
-    /// this many entries and about this many bytes. If either is 0, nothing is kept. See also ``maximumHeldBytes``.
+    /// The most entries that the log keeps before the newest snapshot's last entry, for peers that are slightly behind.
+    /// With 0, nothing is kept. See also ``maximumHeldBytes``.
     public var maximumKeptEntries = 10_000
+    /// The approximate limit for the size of the entries that ``maximumKeptEntries`` keeps. With 0, nothing is kept.
     public var maximumKeptBytes = 32 << 20
     /// How many bytes of the log a leader keeps for a peer that is catching up, from the log or from a snapshot. A peer
-    /// that falls further behind gets a newer snapshot.
+    /// that falls further behind gets a newer snapshot. It may be 0.
     public var maximumHeldBytes = 1 << 30
-    /// The time in which `withRaftNode` and `withRaftHost` reread log and snapshots once, to replace damaged files. At
-    /// least 100 ms.
+    /// The time in which `withRaftNode` and `withRaftHost` reread log and snapshots once, to replace damaged files. It
+    /// must be at least 100 ms. See `docs/reference/storage.md`.
     public var scrubInterval: Duration = .seconds(86_400)
-    /// Flow control of snapshot transfers: the bytes of state in one message, the most unanswered messages to one peer,
-    /// and the most bytes per second to one peer. Nil means no rate limit.
+    /// The bytes of state in one message of a snapshot transfer, up to 3 MiB.
     public var snapshotPieceBytes = 256 << 10
+    /// The most unanswered messages of a snapshot transfer to one peer.
     public var maximumInflightSnapshotPieces = 32
+    /// The rate at which snapshots are sent to each peer, so transfers to several peers add up. With nil there is no
+    /// limit.
     public var maximumSnapshotBytesPerSecond: Int?
-    /// The largest snapshot, in bytes, that this node accepts from a leader; above zero. The default is 1 TiB. A
-    /// snapshot whose declared size is larger is refused before anything is stored, and so is any data beyond the
-    /// declared size. The leader then reports why the transfer fails, and tries again. This node's own snapshots may
-    /// have any size.
+    /// The size of the largest snapshot that this node accepts from a leader. It must be above zero. A snapshot whose
+    /// declared size is larger is refused before anything is stored, and so is any data beyond the declared size. The
+    /// leader then reports why the transfer fails, and tries again. This node's own snapshots may have any size.
     public var maximumSnapshotBytes = 1 << 40
 
     package var environment = NodeEnvironment()

@@ -2,7 +2,7 @@
 ///
 /// Check ``outcome`` first: it says whether a failed command certainly had no effect or may have been applied.
 public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The kind of error. `docs/library/errors.md` explains what to do about each.
+    /// The kind of error. `docs/reference/errors.md` lists the codes by topic.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         private let name: String
         private init(_ name: String) { self.name = name }
@@ -17,100 +17,194 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
             .invariantViolated, .unsupportedByMembers,
         ]
 
-        /// This node is not the leader. ``RaftError/leader`` names the leader, if known. Nothing happened.
+        /// This node is not the leader, or reaches no leader. Nothing happened.
+        ///
+        /// Ask the node that ``RaftError/leader`` names. If it is nil, ask another node after a pause.
         public static let notLeader = Code("notLeader")
-        /// A limit of ``Configuration`` is reached. Nothing happened; try again later.
+        /// Too many calls, bytes or session replies wait: a limit of ``Configuration`` is reached. Nothing happened.
+        ///
+        /// This is backpressure. Back off with jitter, and try again.
         public static let overloaded = Code("overloaded")
         /// The command entered the log or was sent to the leader, but its result never arrived. It may already be
         /// applied, or may be later.
+        ///
+        /// Repeat a read. Before you repeat a write, check the state or use a session. After a membership change, check
+        /// the members.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// The deadline passed. See ``RaftError/outcome``.
+        /// The deadline passed.
+        ///
+        /// Repeat a read. Before you repeat a write, check ``RaftError/outcome``. After a membership change, check the
+        /// members.
         public static let deadlineExceeded = Code("deadlineExceeded")
-        /// The caller's task was cancelled. See ``RaftError/outcome``.
+        /// The caller's task was cancelled.
+        ///
+        /// Repeat a read. Before you repeat a write, check ``RaftError/outcome``. After a membership change, check the
+        /// members.
         public static let cancelled = Code("cancelled")
-        /// The node has stopped, or is stopping. See ``RaftError/outcome``.
+        /// The node has stopped, or is stopping.
+        ///
+        /// Ask another node. Before you repeat a write, check ``RaftError/outcome``.
         public static let stopped = Code("stopped")
-        /// This node cannot prove that its state is as recent as the read requires. Nothing happened; ask the leader or
-        /// another node.
+        /// This node cannot prove that its state is as recent as the read requires. Nothing happened.
+        ///
+        /// Ask the leader or another node.
         public static let tooStale = Code("tooStale")
-        /// This node serves nothing until it has caught up, or has replaced a wrong state. Nothing happened; ask another node.
+        /// This node serves nothing until it has caught up, or has replaced a wrong state. Nothing happened.
+        ///
+        /// Ask another node.
         public static let unavailable = Code("unavailable")
-        /// The command was only for a certain term, and the node leads in another one. Nothing happened.
+        /// The command's option `term` names one term, and the node leads in another. Nothing happened.
+        ///
+        /// Read the state again, and decide whether to repeat the command.
         public static let leaderChanged = Code("leaderChanged")
         /// The original caller of a forwarded write is not allowed to make it. Nothing happened.
+        ///
+        /// Correct the command, or the caller's permissions.
         public static let notAuthorized = Code("notAuthorized")
         /// The command is larger than ``Configuration/maximumCommandBytes``. Nothing happened.
+        ///
+        /// Split the command, or raise the limit on all members.
         public static let tooLarge = Code("tooLarge")
-        /// Some member may be unable to apply the command (``ReplicatedCommand/requiredVersion``). Nothing happened; update
-        /// all members first.
+        /// Some member may be unable to apply the command (``ReplicatedCommand/requiredVersion``). Nothing happened.
+        ///
+        /// Update all members first: see `docs/library/change-your-program.md`.
         public static let unsupportedByMembers = Code("unsupportedByMembers")
         /// The node already belongs to a cluster. Nothing happened.
+        ///
+        /// Correct the request.
         public static let alreadyInitialized = Code("alreadyInitialized")
-        /// The settings or the members cannot work together. Nothing happened.
+        /// A setting or an address is unusable, the members cannot work together, or the state machine does not support
+        /// an option of the call. Nothing happened.
+        ///
+        /// Correct what the message names.
         public static let invalidConfiguration = Code("invalidConfiguration")
-        /// The leader lost leadership for another reason during a transfer. See ``RaftError/outcome``.
+        /// The leader lost leadership for another reason during a transfer.
+        ///
+        /// Check ``RaftError/outcome``, and which node leads. The target may still start an election.
         public static let transferFailed = Code("transferFailed")
         /// That node already leads. Nothing happened.
+        ///
+        /// Name another node, or do nothing.
         public static let alreadyLeader = Code("alreadyLeader")
-        /// That node's preference is ``LeadershipPreference/never``, it is a witness, its state was outvoted, or it does
-        /// not reach a majority of the voters. Nothing happened.
+        /// That node's preference is ``LeadershipPreference/never``, it is a witness, its state was outvoted, or it
+        /// does not reach a majority of the voters. Nothing happened.
+        ///
+        /// Name another node.
         public static let mayNotLead = Code("mayNotLead")
-        /// Another leadership transfer is in progress. Nothing happened; try again when it has ended.
+        /// Another leadership transfer is in progress. Nothing happened.
+        ///
+        /// Try again when it has ended.
         public static let transferInProgress = Code("transferInProgress")
         /// That node is too far behind to become leader soon. Nothing happened.
+        ///
+        /// Let the node catch up, and try again.
         public static let targetLags = Code("targetLags")
         /// That node cannot be reached, or has not answered recently. Nothing happened.
+        ///
+        /// Find out why the node is silent.
         public static let targetSilent = Code("targetSilent")
         /// No other voter can take over leadership at the moment. Nothing happened.
+        ///
+        /// Let a voter catch up, or find out why the voters are silent.
         public static let noSuccessor = Code("noSuccessor")
         /// The target did not become leader within an election timeout. The old leader continues to lead. The target
         /// may still start an election if the request reaches it late.
+        ///
+        /// Check which node leads.
         public static let transferTimedOut = Code("transferTimedOut")
         /// Another membership change is in progress. Nothing happened.
+        ///
+        /// Try again soon.
         public static let changeInProgress = Code("changeInProgress")
         /// There is no change of voters in progress to redirect. Nothing happened.
+        ///
+        /// Correct the request.
         public static let notInProgress = Code("notInProgress")
         /// The leader has not committed an entry of its own term yet, so it may not know the latest configuration.
-        /// Nothing happened; try again soon.
+        /// Nothing happened.
+        ///
+        /// Try again soon.
         public static let notCommittedInTerm = Code("notCommittedInTerm")
         /// The configuration has changed since the caller read it. Nothing happened.
+        ///
+        /// Check the members, and decide again.
         public static let membershipChanged = Code("membershipChanged")
         /// Another call redirected this change, so it ends with different voters than this caller requested.
+        ///
+        /// Check the members, and decide again.
         public static let changeRedirected = Code("changeRedirected")
         /// The node is not a member. Nothing happened, unless the error's outcome says otherwise.
+        ///
+        /// Correct the request.
         public static let unknownNode = Code("unknownNode")
         /// That node is a voter, not a learner. Nothing happened.
+        ///
+        /// Correct the request.
         public static let notALearner = Code("notALearner")
         /// That node is a learner, not a voter. Nothing happened.
+        ///
+        /// Correct the request.
         public static let notAVoter = Code("notAVoter")
         /// The change would leave no voters. Nothing happened.
+        ///
+        /// Correct the request.
         public static let emptyMembership = Code("emptyMembership")
-        /// The learner is too far behind to become a voter. The error's outcome says whether anything may have happened.
+        /// The learner is too far behind to become a voter. If the error's outcome is unknown, the node has already
+        /// been added as a learner.
+        ///
+        /// Let the node catch up, or find out why it is silent.
         public static let learnerLags = Code("learnerLags")
-        /// Too few of the new voters answer. With them the cluster could no longer commit anything, or elect a leader
-        /// to undo the change. Nothing happened, or the change was undone; the members are unchanged.
+        /// Too few voters or zones would answer after the change. The cluster could then no longer commit anything, or
+        /// elect a leader to undo the change. Nothing happened, or the change was undone; the members are unchanged.
+        ///
+        /// Bring back or remove the silent members, or pass `forced`.
         public static let quorumAtRisk = Code("quorumAtRisk")
         /// The session does not exist: it expired, was closed, or was never registered. This attempt had no effect, but
-        /// an earlier attempt of the same command may have. Register a new session.
+        /// an earlier attempt of the same command may have.
+        ///
+        /// Register a new session: see `docs/library/reads-and-writes.md`.
         public static let sessionExpired = Code("sessionExpired")
-        /// The reply to this command is no longer available: the client had acknowledged its number, or the command was
-        /// applied and its reply exceeded the session's limits. This attempt had no effect.
+        /// The command **was** applied, but its reply exceeded the session's limits and is gone. Or the client had
+        /// already acknowledged the command's number, as when two clients hold one session; then the command may not
+        /// have been applied. This attempt had no effect.
+        ///
+        /// Read the state.
         public static let replyDropped = Code("replyDropped")
-        /// A snapshot could not be built or sent. The log is kept.
+        /// A snapshot could not be built or sent. The node continues, and keeps its log.
+        ///
+        /// Remove the cause that the message names.
         public static let snapshotFailed = Code("snapshotFailed")
-        /// The data on disk is not what was written, or a command cannot be decoded.
+        /// From a call: the command cannot be decoded. If the outcome is unknown, the command **was** applied, but its
+        /// reply cannot be decoded. From a node that stops: the data on disk is damaged, or a later release wrote it.
+        ///
+        /// Correct the command, or read the state if it was applied. If the node stops, follow the message. After
+        /// damage, replace the member or let it rejoin: see `docs/operations/members.md`.
         public static let corrupt = Code("corrupt")
         /// The data directory belongs to another node, is in use, is unexpectedly empty, or has been superseded.
+        ///
+        /// Check the path, the mount and other processes. `docs/reference/generations.md` explains when a directory is
+        /// superseded.
         public static let wrongDirectory = Code("wrongDirectory")
         /// The disk failed.
+        ///
+        /// Follow the message. After damage, replace the member or let it rejoin: see `docs/operations/members.md`.
         public static let storage = Code("storage")
-        /// The disk is full. Nothing happened; the node recovers automatically when there is room again.
+        /// The disk of the leader is full, or that of the intended leader, or full disks leave no quorum. Nothing
+        /// happened.
+        ///
+        /// Free space. The node resumes by itself when there is room again.
         public static let outOfSpace = Code("outOfSpace")
         /// The transport cannot listen, or a certificate or key is unusable.
+        ///
+        /// Correct the address or the file that the message names.
         public static let transport = Code("transport")
-        /// The state machine threw an error.
+        /// The state machine threw an error, or cannot decode an entry. Other members may stop too.
+        ///
+        /// Correct your program, or skip the entry: see `docs/operations/repair.md`.
         public static let stateMachine = Code("stateMachine")
-        /// The node broke one of its own invariants. This is a bug; the node stops.
+        /// The node broke one of its own invariants, and stops. This is a bug in the library.
+        ///
+        /// Report it.
         public static let invariantViolated = Code("invariantViolated")
     }
 
