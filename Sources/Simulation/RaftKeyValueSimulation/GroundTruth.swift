@@ -120,7 +120,9 @@ final class GroundTruth: @unchecked Sendable {
         )
     }
 
-    /// I28: checks the whole state of a node, as far as the node has applied the log.
+    /// Checks the whole state of a node, as far as the node has applied the log.
+    ///
+    /// Invariant I28: Keys, leases and history match the applied commands, after every crash and snapshot.
     func check(_ machine: borrowing KeyValueMachine, on node: NodeID) throws {
         advance()
         let index = machine.lastApplied?.index.rawValue ?? 0
@@ -174,6 +176,9 @@ final class GroundTruth: @unchecked Sendable {
     }
 
     /// I27, I16: the answer to a write is the result of this command at some index after `floor`.
+    ///
+    /// Invariant I27: A write returns what its command did, in log order. A read returns the keys at one moment after
+    /// everything acknowledged, or at the requested revision.
     ///
     /// - Parameter isAnswer: Returns whether an output is equal to the answer.
     func answered(

@@ -181,6 +181,9 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
 
     var auditIsDone: Bool { runState?.auditIsDone ?? true }
 
+    /// Invariant L11: Every watch receives all changes.
+    ///
+    /// Invariant L12: Unrenewed leases expire.
     func remaining(on nodes: [NodeID]) -> Violation? {
         guard let runState else { return nil }
         runState.groundTruth.advance()

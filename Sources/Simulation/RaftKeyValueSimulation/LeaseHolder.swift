@@ -88,6 +88,9 @@ final class LeaseHolder: @unchecked Sendable {
 
     /// Keeps a lease alive for a while.
     ///
+    /// Invariant I29: No lease expires early after its last grant or renewal, or is reported as about to expire early,
+    /// given bounded clock drift.
+    ///
     /// - Returns: False if the client should stop.
     private func keep(_ lease: Lease) async -> Bool {
         for _ in 0..<(1 + random.next() % 12) {

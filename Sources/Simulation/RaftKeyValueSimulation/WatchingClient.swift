@@ -91,6 +91,9 @@ final class WatchingClient: @unchecked Sendable {
         }
     }
 
+    /// Invariant I26: A watch reports each committed change in its range once and in order, whichever nodes serve it. A
+    /// revision is reported complete only after its changes. A watch for new changes starts after everything
+    /// acknowledged.
     private func take(_ event: WatchEvent) {
         groundTruth.advance()
         guard let here = position else { return takeFirst(event) }
@@ -144,7 +147,7 @@ final class WatchingClient: @unchecked Sendable {
         )
     }
 
-    /// I30: a watch may fail because of compaction only if it needs history that was removed.
+    /// Invariant I30: A watch or read fails as compacted only if it needs compacted changes.
     private func compacted(_ error: RaftClientError) {
         groundTruth.tally.met(.watchCompacted)
         groundTruth.advance()

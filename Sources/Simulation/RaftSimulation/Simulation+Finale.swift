@@ -165,7 +165,8 @@ extension Simulation {
         try checkSuccession(by: survivor, core: core, old: old)
     }
 
-    /// I47: only the members of a superseded generation stop for a successor, and those that call it do.
+    /// Invariant I47: A member stops for another generation only if that supersedes its own. A superseded member that
+    /// calls its successor always stops.
     private func checkSuccession(by survivor: SimulatedNode, core: [SimulatedNode], old: [SimulatedNode])
         throws(Violation)
     {

@@ -41,8 +41,8 @@ extension Simulation {
         return !distances(among: core).isNear(leader, comparedWith: voters)
     }
 
-    /// L16: the timers that leaders derive are within their bounds in the end, and not much longer than the distances
-    /// need.
+    /// Invariant L16: Recorded timers end within their bounds, near what the distances need. The cluster elects and
+    /// commits even if round trips or syncs permanently exceed the election timeout.
     func settleTimers(_ core: [SimulatedNode]) throws(Violation) {
         guard profile.layout.zoneCount > 0 else { return }
         // The measurements from the time of the faults must be replaced first. There are 32 of each voter.

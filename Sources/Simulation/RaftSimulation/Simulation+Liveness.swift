@@ -2,6 +2,9 @@ internal import Raft
 
 /// What a cluster must achieve after all faults have ended (L1 to L9).
 extension Simulation {
+    /// Invariant L2: Ten writes and ten reads succeed.
+    ///
+    /// Invariant L9: Logs converge without writes.
     package func conclude() throws(Violation) {
         if profile.isQuietAtEnd {
             // No new calls. Calls in progress continue, and so do the faults.
@@ -59,7 +62,8 @@ extension Simulation {
         try checkHistory(isCutShort: true)
     }
 
-    /// L1: these nodes follow one leader within ten election timeouts.
+    /// Invariant L1: One leader is elected within ten election timeouts (lengthened by late answers), and stays if it
+    /// is near a quorum and no follower still reports a link to a lost member.
     private func waitForLeader(of core: [SimulatedNode]) throws(Violation) {
         let (since, usual) = (scheduler.now, timeout * 10 * patience(core) + .seconds(1))
         var factor = 1
@@ -195,7 +199,7 @@ extension Simulation {
         return isFollowed ? leaders[0] : nil
     }
 
-    /// L4: all nodes have the same log, have applied all of it, and are in the same term and configuration.
+    /// Invariant L4: All nodes have the same term, configuration and fully applied log.
     package func converge(_ core: [SimulatedNode], _ invariant: String, _ what: String) throws(Violation) {
         try wait(until: backlogDeadline(core), invariant, what) {
             let statuses = core.compactMap { $0.node?.status }
@@ -216,8 +220,9 @@ extension Simulation {
         return isPatient ? 3 : 1
     }
 
-    /// L10: a member with the preference `never` does not lead for long if there is another candidate. After that, a
-    /// preferred member leads if there is one. That it stays leader is L1.
+    /// Invariant L10: A member that must never lead yields to a caught-up voter. Leadership moves to an available
+    /// preferred member or zone, and stays. One that was slow or lost its entries may have to wait: see
+    /// `docs/reference/cluster.md`.
     private func settle(_ core: [SimulatedNode]) throws(Violation) {
         func rank(_ node: SimulatedNode) -> LeadershipPreference? {
             // The configuration may not yet say that a node is a witness.
@@ -252,7 +257,11 @@ extension Simulation {
         try converge(core, "L4", "the logs did not converge after the leadership transfer")
     }
 
-    /// L1, L5 and L6: the leader stays, the term does not grow, and nodes send only heartbeats and tests of links.
+    /// Checks that the leader stays (L1), and that the cluster is quiet.
+    ///
+    /// Invariant L5: The term does not rise without a fault.
+    ///
+    /// Invariant L6: Without calls, only heartbeats and tests of links are sent.
     private func stayQuiet(_ core: [SimulatedNode]) throws(Violation) {
         // Wait for delayed messages of earlier faults, for example a TimeoutNow that took two seconds.
         let isLate = profile.network.strayPerMille > 0 || profile.faults.contains(.clogs)
@@ -309,7 +318,7 @@ extension Simulation {
         }
     }
 
-    /// L8: a follower that was cut off for a while returns without deposing a healthy leader.
+    /// Invariant L8: A returning member does not depose a healthy leader that is near a quorum.
     private func comeBack(_ core: [SimulatedNode]) throws(Violation) {
         guard core.count > nodes.count / 2 + 1, let leader = leader(of: core),
             let lone = core.first(where: { $0.id != leader.id }), let term = leader.node?.status.currentTerm
@@ -338,6 +347,12 @@ extension Simulation {
     }
 
     /// Checks all outcomes (L3, I7, I18, I19 and I23), and linearizability (I16) over every call of the run.
+    ///
+    /// Invariant I16: Calls are linearizable: a read sees all writes acknowledged before it, and is served only after a
+    /// quorum answers a later heartbeat; a voter's request for a read index counts as its answer. A weaker read is as
+    /// fresh as it asked to be, and an index that the leader gives for it covers every write acknowledged earlier.
+    ///
+    /// Invariant L3 (reported as I7 or I16): Everything acknowledged can be read.
     package func checkHistory(isCutShort: Bool = false) throws(Violation) {
         if let guest {
             guest.judge(isCutShort: isCutShort)

@@ -25,8 +25,7 @@ extension Simulation {
         if profile.slowdown != .nothing { try slowDown(core, &random) }
     }
 
-    /// L17: writes continue on the witness while voters with data are down. When those return, they catch up although the
-    /// clients never rest.
+    /// Invariant L17: With a witness, writes continue while voters with data are down. These catch up under load.
     private func catchUpUnderLoad(_ core: [SimulatedNode], _ random: inout RandomSource) throws(Violation) {
         guard let voters = checker.committedConfiguration?.voters, let witness = profile.witness,
             voters.contains(witness), voters.allSatisfy({ id in core.contains { $0.id == id } })

@@ -334,7 +334,9 @@ public final class Simulation {
 
     // Checks after convergence: the leader accepts writes, and the logs do not grow without limit.
 
-    /// L14: the leader accepts ten writes in sequence. There are no other clients, so none may be rejected for lack of
+    /// Invariant L14: The leader does not keep refusing a caller that sends one write at a time.
+    ///
+    /// The leader must accept ten writes in sequence. There are no other clients, so none may be rejected for lack of
     /// room.
     func takeWrites(_ core: [SimulatedNode]) throws(Violation) {
         workload.beginTrial(writes: 10, among: core)
@@ -344,7 +346,7 @@ public final class Simulation {
         }
     }
 
-    /// L15: each node builds snapshots according to its policy, and purges the log before them.
+    /// Invariant L15: Every node builds snapshots by its policy, and purges its log.
     func shrink(_ core: [SimulatedNode]) throws(Violation) {
         // A leader keeps the entries after a snapshot that it is sending to a peer, and the peer may be gone.
         guard profile.makesSnapshots, core.count == nodes.count else { return }

@@ -32,6 +32,7 @@ package final class HostChecker {
     var appliedCount: Int { groups.values.reduce(0) { $0 + $1.applied.count } }
     func acknowledgedCount(of group: String) -> Int { groups[group]?.acknowledgedCount ?? 0 }
 
+    /// Invariant H1: The replicas of a group apply the same commands, and a read sees every acknowledged one.
     func applied(_ command: UInt64, _ count: Int, _ hash: UInt64, in group: String, on host: NodeID) {
         let knownCount = groups[group]?.applied.count ?? 0
         if count == knownCount + 1 { return groups[group, default: Truth()].applied.append((command, hash)) }
@@ -56,6 +57,14 @@ package final class HostChecker {
     }
 
     /// Looks at all replicas.
+    ///
+    /// Invariant H2: A group has at most one leader in a term.
+    ///
+    /// Invariant H3: A host that has lost its disk never runs an earlier replica again.
+    ///
+    /// Invariant H4: A host always starts from its disk, and no replica stops without a fault.
+    ///
+    /// Invariant H5: No follower rests for two election timeouts without a leader that it can hear.
     package func look<Machine, World>(at hosts: [SimulatedMachine<Machine, World>], in world: World) {
         var found: [Place: Instant] = [:]
         for host in hosts {

@@ -4,6 +4,11 @@ internal import RaftGroups
 // Repairs everything, and checks that the hosts come to order.
 
 extension HostSimulation {
+    /// Invariant H6: After all faults are repaired, every change completes, and every group serves on exactly its
+    /// hosts. A deleted one stays deleted.
+    ///
+    /// Invariant H7: After all faults are repaired, all groups rest, the logs are bounded, and leaders keep to their
+    /// zones and off a drained host.
     func finish() throws {
         isStormy = false
         say("no more faults")

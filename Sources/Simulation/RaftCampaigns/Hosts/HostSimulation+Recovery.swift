@@ -4,6 +4,9 @@ internal import RaftGroups
 // Takes the majority from the groups of one host, recovers them there under faults, and lets the old hosts return.
 
 extension HostSimulation {
+    /// Invariant H8: A group is recovered only after its majority is lost. The recovery completes despite crashes and
+    /// failed writes, and keeps all that the survivor had. Old replicas end when their hosts return, and those hosts
+    /// can join again.
     func loseMajorities() throws {
         guard !living.isEmpty else { return }
         let survivor = host(pick(pick(living).voters.sorted()))

@@ -229,6 +229,12 @@ final class OperatorRun: @unchecked Sendable {
 
     // MARK: The end
 
+    /// Invariant H9: Every acknowledged write stays in a replica or is set aside, unless an operator deletes its
+    /// generation or a disk is lost. A host that starts has forgotten no group.
+    ///
+    /// Invariant H10: Hosts that have met and keep their disks found a name only once.
+    ///
+    /// Invariant H11: Concurrent and abandoned moves leave no learner, and do not change the number of voters.
     private func finish() throws {
         world.say("no more operators")
         world.wires.mute = []

@@ -50,7 +50,7 @@ extension RepairSimulation {
         return world.nodes.contains { $0.role == .leader && $0.takesBack(node.id, token: token) }
     }
 
-    /// I44: a member gives its data up only after an entry was committed without it.
+    /// Invariant I44: A member may give its data up only after an entry was committed without it.
     private func awaitAgreement(for node: SimulatedNode) throws {
         let (token, before) = (random.next(), world.checker.committed.count)
         try wait("L18", "no leader takes node \(node.id) back") { try ask(for: node, token: token) }
@@ -91,7 +91,8 @@ extension RepairSimulation {
         try pass(max(end - now, .zero))
     }
 
-    /// I46: a state that most voters contradict is replaced. Once the leader knows of it, it reaches no other member.
+    /// Invariant I46: A state that most voters contradict is replaced. Once the leader knows of it, it reaches no other
+    /// member.
     func spoilState() throws {
         var votersWithData: [SimulatedNode] { voters.filter { !$0.settings.environment.isWitness } }
         // One voter with data outvotes nobody.
@@ -127,7 +128,8 @@ extension RepairSimulation {
         if !node.settings.environment.isRejoining { outages[node.id]?.until = now }
     }
 
-    /// I43: an old copy is noticed, also by a leader that has never heard from the node.
+    /// Invariant I43: A node that starts from an old copy stops at the first heartbeat, also of a new leader, unless it
+    /// has all its entries back by then.
     func restoreOldCopy() throws {
         let (node, checker, network) = (pick(voters), world.checker, world.network.profile)
         // A node that has caught up before the first heartbeat arrives lacks nothing.

@@ -145,7 +145,10 @@ package final class RepairSimulation {
 
     // MARK: Checks
 
-    /// I40: a standby gets only the vote of a member of its kind and zone that has really failed for the delay.
+    /// Invariant I40: A standby replaces only a member of its kind and zone that has failed for the delay, and none
+    /// during a pause.
+    ///
+    /// Invariant I42: A rejoin neither begins a cluster nor undoes a removal.
     private func judge() throws {
         let before = world.checker.configurations[judged]
         judged = world.checker.committedMembers
@@ -174,7 +177,10 @@ package final class RepairSimulation {
             && now - stored.since >= Self.shortestStall - .milliseconds(500)
     }
 
-    /// L18: every node is a member again, the voters are in their first places, and all others are standbys.
+    /// Waits until every node is a member again, the voters are in their first places, and all others are standbys.
+    ///
+    /// Invariant L18: Without an operator, every member returns in its role, and each zone has as many voters and
+    /// witnesses as before.
     private func settle() throws {
         let places = world.nodes.prefix(world.profile.nodeCount).map(\.place).sorted()
         try wait("L18", "the cluster has not repaired itself") {
@@ -203,7 +209,8 @@ extension SimulatedNode {
 
     var damagedData: DamagedData { DamagedData(in: path, cluster: settings.cluster, node: id, fileSystem: fileSystem) }
 
-    /// I41: the old data is deleted only when the new incarnation holds every committed entry that the old one had.
+    /// Invariant I41: Data that was set aside is deleted in the end, but only when the new incarnation has all
+    /// committed entries that it held.
     fileprivate func discardDamagedData() throws {
         guard let status = node?.status, try damagedData.discard(ifReplacedBy: status, now: 0) else { return }
         settings.environment.isRejoining = false

@@ -38,6 +38,9 @@ struct Audit {
     }
 
     /// Ends the load, and waits until no call, timer, effect or message is left.
+    ///
+    /// Invariant M4: All pending messages are delivered in the end, and a backup under load succeeds. A group that is
+    /// down delays no messages between the others, and a broken link stops none.
     func drain() throws {
         world.load = .none
         world.calls.mishaps = 0

@@ -66,6 +66,19 @@ struct BankLedger {
 
     /// Judges the accounts when no message is under way.
     ///
+    /// Invariant M1: Each message and each reply is applied or returned exactly once, in order for each pair of actors.
+    /// One is returned to its sender only if it cannot be applied. The total of all money is exact.
+    ///
+    /// Invariant M2: M1 also holds after a restore, which has all that was acknowledged before its backup began.
+    ///
+    /// Invariant M3: A recovery harms only earlier transfers of its group, and credits none twice unless a second entry
+    /// has sent it. Lost and repeated messages are reported as a gap, and no gap is reported without a recovery.
+    ///
+    /// Invariant M5: No message or reply is applied before its group has the version that it needs.
+    ///
+    /// Invariant M6: A client's message is applied once, however often it is repeated in its session or with its key. A
+    /// timer fires once. An effect runs at least once, always with the same key.
+    ///
     /// - Parameter gaps: the groups that report a gap.
     func audit(_ accounts: [String: BankAccount], gaps: Set<Int>) throws(Violation) {
         let total = accounts.values.reduce(0) { $0 + $1.balance }

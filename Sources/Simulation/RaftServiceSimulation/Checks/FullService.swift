@@ -1,4 +1,7 @@
-/// N1: a correct program is served in full, soon and without an operator.
+/// Checks that a correct program is served in full, soon and without an operator.
+///
+/// Invariant N1 (no harm): Within 30 s after each episode with a correct program, and without an operator, every
+/// account serves messages, keys, queries, timers and effects. Nothing is held.
 struct FullService {
     private static let limit = Duration.seconds(30)
 

@@ -14,7 +14,8 @@ final class PlacementChecker {
 
     init(_ world: ServiceWorld) { self.world = world }
 
-    /// H12: every group gets healthy voters in the most zones, and every sound host becomes ready.
+    /// Invariant H12: Every group that has a majority reaches three healthy voters in the most zones, without a
+    /// learner, and every sound host is ready.
     func awaitOrder() throws {
         try world.wait("H12", within: .seconds(900)) {
             world.groups.lazy.compactMap(misplacement).first
@@ -62,7 +63,9 @@ final class PlacementChecker {
         }
     }
 
-    /// H13: a group that can lose another voter still can after the planner has changed its voters.
+    /// Invariant H13: If a group can lose another voter, it still can after a change of its voters. This is not checked
+    /// for 20 s after a fault. After a host has joined with a broken link, every group survives the loss of any other
+    /// one.
     func watchVoters() {
         for group in world.groups {
             let earlier = voters[group]

@@ -1,4 +1,5 @@
-/// N2: while calls keep failing, `raft group list` shows trouble.
+/// Invariant N2 (no silence): No call keeps failing for a minute unless `raft group list` shows trouble. This holds in
+/// all episodes. If a program that is not deterministic makes the ledger wrong, it shows trouble too.
 final class SilenceChecker {
     /// Much longer than a call needs after an election, or when several of its attempts are lost.
     private static let longestSilence = Duration.seconds(60)

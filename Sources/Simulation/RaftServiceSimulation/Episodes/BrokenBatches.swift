@@ -1,5 +1,8 @@
-/// M7: a client's batches are split by the leader's limits, repeated, and cut by elections. The episode fails unless it
-/// reaches each of these cases.
+/// A client's batches are split by the leader's limits, repeated, and cut by elections.
+///
+/// Invariant M7: M6 holds for batches that a leader accepts only in part, whose answer is lost, or that an election
+/// cuts after their first commands. Each message gets its own reply. The episode counts these three cases, and fails if
+/// it misses one.
 struct BrokenBatches: Episode {
     private static let maximumRoundCount = 30
 

@@ -43,6 +43,9 @@ struct CommonBug: Episode {
     }
 
     /// Counts from the last check on.
+    ///
+    /// Invariant E1: A bug that traps in every actor crashes each host at most seven times. It crashes none after that,
+    /// not even during the release that corrects it.
     private func checkTraps(atMost limit: Int, _ when: String) throws {
         let counts = world.hosts.map { exchange(&$0.trapCount, with: 0) }
         guard counts.allSatisfy({ $0 <= limit }) else {
@@ -50,6 +53,8 @@ struct CommonBug: Episode {
         }
     }
 
+    /// Invariant E2: Held messages and timers run once after the release that corrects their bug, without an operator.
+    /// Undeliverable messages that no actor handles wait until they are dropped.
     private func checkTickets(in group: Int) throws {
         let expected = Raffle.ids[group].map { id in tickets.filter { raffle(of: $0) == id } }
         try world.wait("E2") {

@@ -1,6 +1,8 @@
 internal import RaftStorage
 
-/// H14: a host whose directory does not open sets it aside and rejoins, but not while a group may need its data.
+/// A host whose directory does not open sets it aside.
+///
+/// Invariant H14: A damaged host rejoins, but keeps its data while a group has no majority without it.
 struct DamagedDirectory: Episode {
     let world: ServiceWorld
 

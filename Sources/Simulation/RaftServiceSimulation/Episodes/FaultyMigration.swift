@@ -1,4 +1,5 @@
-/// E5: a release whose migration traps ends at its start, and the earlier one comes back.
+/// Invariant E5: A release whose migration traps does not start, and the earlier one starts again. A correct release
+/// passes its rehearsal.
 struct FaultyMigration: Episode {
     let world: ServiceWorld
 

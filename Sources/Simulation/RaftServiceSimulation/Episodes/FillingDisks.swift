@@ -27,7 +27,8 @@ struct FillingDisks: Episode {
         world.scheduler.schedule(after: 500_000_000) { keepFull(host) }
     }
 
-    /// N3.
+    /// Invariant N3: If all hosts lack memory, a new key is refused with that reason. If all disks of a group are full,
+    /// a write fails before its timeout.
     private func expectQuickRefusal(in group: Int) throws {
         let nodes = world.hosts.compactMap { $0.node(of: group) }
         guard nodes.allSatisfy({ $0.status.logShortage != nil }) else { return }

@@ -42,8 +42,10 @@ struct ProgramTrap: Episode {
         return trapping
     }
 
-    /// L19: an entry at which every replica traps is passed over, and its client is told. An actor's message waits for the
-    /// end of the hold.
+    /// Invariant L19: A command at which all members trap is skipped without an operator, after at most two traps of
+    /// each, and its caller is told. With a corrected program, every member serves again.
+    ///
+    /// An actor's message waits for the end of the hold.
     private func passOverWithoutHelp() throws {
         world.say("every build traps at a \(place) from \(sender) to \(receiver)")
         let client = world.client
@@ -66,7 +68,7 @@ struct ProgramTrap: Episode {
         try Audit(world: world).run()
     }
 
-    /// I48: an entry that any replica has applied is passed over by none.
+    /// Invariant I48: No member skips a command that any member has applied.
     private func correct(_ bug: Bug) throws {
         world.say("a bug \(bug), at a \(place) from \(sender) to \(receiver)")
         let replicas = try world.voters(of: SimulatedBank.group(of: place == .payment ? sender : receiver))

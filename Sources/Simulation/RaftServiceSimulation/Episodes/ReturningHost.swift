@@ -1,4 +1,6 @@
-/// M8: a host that was given up before a restore comes back, with its data, its process and its clients.
+/// A host that was given up before a restore comes back, with its data, its process and its clients.
+///
+/// Invariant M8: A restored service applies no call from a host of the old one. A superseded host stops.
 struct ReturningHost: Episode {
     let world: ServiceWorld
 

@@ -4,6 +4,7 @@ struct RollingRelease: Episode {
 
     func run() throws { try run(to: world.hosts[0].version + (world.chance(80) ? 1 : 0)) }
 
+    /// Invariant O2: A rolling release ends, and every group reaches its version.
     func run(to version: UInt32) throws {
         let person = Operator(world: world)
         let holdsVersion = version > world.hosts[0].version && world.chance(50)
@@ -38,7 +39,9 @@ struct RollingRelease: Episode {
         try world.pass(milliseconds: 1000)
     }
 
-    /// E6: the way back stays open while a voter runs the earlier release.
+    /// Checks that the way back stays open.
+    ///
+    /// Invariant E6: `raft program version` raises no group while a voter runs the earlier release.
     private func raiseTooEarly(to version: UInt32, before host: ServiceHost) throws {
         guard try world.groups.contains(where: { try world.voters(of: $0).contains { $0 === host } }) else { return }
         let hasSucceeded = try Operator(world: world).raiseProgram(to: version)

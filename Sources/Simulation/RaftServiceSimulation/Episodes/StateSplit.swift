@@ -1,4 +1,7 @@
 /// Raffles reach other states on each replica, and send other messages: by a clock, or by a fix without a version.
+///
+/// Invariant E3 (reported as M1 or M6): M1 and M6 hold for the accounts while other actors depend on a clock or on the
+/// build, and so send other messages on each replica.
 struct StateSplit: Episode {
     let world: ServiceWorld
 
@@ -29,7 +32,10 @@ struct StateSplit: Episode {
         if world.chance(50) { world.leader(of: group)?.raft.leadership.transfer { _ in } }
     }
 
-    /// E4. The reads also wake a resting group, which is compared only then.
+    /// Invariant E4: A divergence of actors that depend on a clock or on the build ends without an operator, also if an
+    /// entry traps during the repair.
+    ///
+    /// The reads also wake a resting group, which is compared only then.
     func awaitOneState() throws {
         try world.wait("E4", within: .seconds(900)) {
             try world.pass(milliseconds: 5000)

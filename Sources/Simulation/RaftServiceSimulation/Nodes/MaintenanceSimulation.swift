@@ -129,7 +129,7 @@ package final class MaintenanceSimulation {
         node.start()
     }
 
-    /// L20: on a sound network, leadership leaves a far zone, and then stays.
+    /// Invariant L20: On a sound network, leadership leaves a voter that is far from a quorum, and then stays.
     private func awaitNearLeader() throws {
         let distances = world.distances(among: world.nodes)
         let able = world.nodes.filter { !$0.settings.environment.isWitness }.map(\.id)

@@ -68,7 +68,7 @@ final class ProgramFaults {
         }
     }
 
-    /// E7: the messages of a call are those that one replica has computed.
+    /// Invariant E7: All messages of one call are those that one replica has computed.
     func receivePrize(of draw: UInt64, number: Int) {
         guard let other = drawnNumbers.updateValue(number, forKey: draw), other != number else { return }
         world.fail("E7", "one draw has sent prizes for the numbers \(other) and \(number)")

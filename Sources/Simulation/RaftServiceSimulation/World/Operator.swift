@@ -52,7 +52,10 @@ struct Operator {
         return readiness.ready.map { "host \(host.id) is not ready: \($0)" }
     }
 
-    /// Stops a host. O1: every group that had it as a voter must commit without it.
+    /// Stops a host.
+    ///
+    /// Invariant O1: Every group commits without a host that was allowed to stop, also while links are broken in one or
+    /// both directions.
     func stop(_ host: ServiceHost, isOrderly: Bool) throws {
         let groups = world.groups.filter { host.node(of: $0)?.status.configuration?.isVoter(host.id) == true }
         world.noteFault("the operator stops host \(host.id)")

@@ -9,6 +9,13 @@ struct AlarmModel {
     private var requested: [EffectID: Int] = [:]
     private var done: Set<EffectID> = []
 
+    /// Invariant A1: All members apply the same commands and fire the same timers, with the same times.
+    ///
+    /// Invariant A2: The time never goes backwards, and wrong clocks move it only if they are a quorum. It lags behind
+    /// the slowest clock by no more than the delay with which the members' clock readings reach the leader.
+    ///
+    /// Invariant A3: Timers fire once, in order, not early, and not after they were cancelled or moved.
+    ///
     /// - Parameter earliest: the least time that a leader can have given to a command.
     mutating func check(
         _ event: Alarms.Event, number: Int, on node: NodeID, earliest: (Alarms.Command) -> LeaderTime
@@ -49,6 +56,7 @@ struct AlarmModel {
         if let due { timers.append((alarm, due)) }
     }
 
+    /// Invariant A4: An effect runs only if a committed entry asked for it, and no two have one id.
     func check(effect alarm: Int, _ id: EffectID) -> Violation? {
         requested[id] == alarm
             ? nil
@@ -57,6 +65,7 @@ struct AlarmModel {
 
     mutating func noteDone(_ id: EffectID) { done.insert(id) }
 
+    /// Invariant A5: After all faults are repaired, every timer fires, and every effect is done and leaves the state.
     var remaining: Violation? {
         if let timer = timers.first { return Violation(invariant: "A5", text: "timer \(timer.alarm) has not fired") }
         return requested.keys.filter { !done.contains($0) }.min().map {

@@ -256,7 +256,8 @@ final class ElectionChecker {
         return now - (watch.heard[other] ?? 0) <= watch.limits.late(watch.limits.minimumTimeout)
     }
 
-    /// I1: a leader has the durable votes of a quorum.
+    /// Invariant I1: A term has at most one leader, elected by a quorum's durable votes. A campaign that is marked as a
+    /// transfer was requested by the previous term's leader.
     private func election(_ status: NodeStatus, _ configuration: ClusterConfiguration) -> Violation? {
         guard elected[status.currentTerm] == nil else { return nil }
         elected[status.currentTerm] = status.id
@@ -270,7 +271,11 @@ final class ElectionChecker {
 }
 
 extension ElectionChecker.Watch {
-    /// I25: returns a violation if the node should have left its role by this time.
+    /// Returns a violation if the node should have left its role by this time.
+    ///
+    /// Invariant I25: A leader without a quorum or a responding disk steps down. Transfers end. A follower that may
+    /// lead campaigns if it has no leader. These time limits grow only after late answers or slow writes. The limit for
+    /// the disk is four times as long while the other voters have not stored the last entry either.
     fileprivate func violation(
         of node: NodeID, now: Int64, isWriting: Bool, pausedUntil: Int64
     ) -> Violation? {

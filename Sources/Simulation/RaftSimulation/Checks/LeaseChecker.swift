@@ -1,7 +1,8 @@
 internal import Raft
 
-/// Checks I17: while a leader may serve reads by its lease, no entry of a later term is committed. This is checked in
-/// true time, at every moment.
+/// Invariant I17: During a leader's lease, no later term commits, given bounded clock drift.
+///
+/// This is checked in true time, at every moment.
 ///
 /// This is stricter than clients need, because it includes leaders that are paused or have no reads. The clocks in the
 /// simulation drift by no more than ``Configuration/maximumClockDrift``.

@@ -1,7 +1,10 @@
 internal import Raft
 
-/// Checks L13: a majority of the committed voters that is up and connected finds a leader, whatever happens to the
-/// others. If it has the zones that the policy asks for, entries are committed, too.
+/// Invariant L13: A connected majority of the committed voters elects a leader within ten election timeouts, and
+/// commits if it has the required zones, also while other members answer but store nothing. These voters must also be a
+/// majority of the newest configuration in the most recent of their logs; `docs/internals/architecture.md` has the
+/// exceptions. While a node is missing, a witness counts only if one of these voters has all entries that the witness
+/// knows. No change of members that a leader accepts stops a cluster whose data is intact.
 ///
 /// This is checked from time to time while faults go on. The same majority must be connected all the time, each node
 /// with each other one. ``SafetyChecker/canElect(_:)`` has the other conditions. What the nodes think of their leader

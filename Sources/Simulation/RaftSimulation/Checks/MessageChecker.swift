@@ -28,8 +28,9 @@ struct MessageChecker {
         )
     }
 
-    /// I38: no node is sent an entry or a snapshot that its release cannot read. All of these follow a configuration with a
-    /// newer cluster version.
+    /// Invariant I38: An older release gets no entry or snapshot it cannot read.
+    ///
+    /// All such entries and snapshots follow a configuration with a newer cluster version.
     func violation(ofEntriesIn request: PeerRequest, to node: NodeID) -> Violation? {
         guard olderNodes.contains(node) else { return nil }
         let configurations: [ClusterConfiguration]

@@ -25,7 +25,10 @@ final class SessionChecker: @unchecked Sendable {
         first = old.first.filter { ids.contains($0.value.id) }
     }
 
-    /// I18: a command is applied at one index, with the same outcome on every node, and all its replies are equal.
+    /// Checks that a command has the same outcome on every node, and that all its replies are equal.
+    ///
+    /// Invariant I18: A command is applied at one index. A session's retries get the first reply. An active session
+    /// does not expire. The commands of a batch that is neither repeated nor forwarded are applied in its order.
     func applied(_ event: SessionEvent, on node: NodeID) {
         activity[event.request.session, default: []].insert(event.id.index)
         let number = Number(session: event.request.session, sequence: event.request.sequence)
@@ -52,7 +55,9 @@ final class SessionChecker: @unchecked Sendable {
     /// Checks the end of a session that a leader considers silent.
     ///
     /// I18: the session does not end if it had a command between the last entry that the leader knew and the entry that
-    /// ends it. I33: it does not end if its last command was committed only a short while ago.
+    /// ends it. Nor does it end if its last command was committed only a short while ago.
+    ///
+    /// Invariant I33: No session expires early, given bounded clock drift.
     func expired(_ session: SessionID, unheardSince index: LogIndex, by id: LogID, on node: NodeID) {
         if let age = age(index), age < leastSilence {
             fail(

@@ -459,8 +459,10 @@ package final class SimulatedNode: @unchecked Sendable {
         } else if isObserved {
             checker.lookAgain(at: id, isWriting: isWriting, pausedUntil: pausedUntil)
         }
-        // I14: a leader that loses its vote steps down within an election timeout after that is committed. The
-        // tolerance is for clock drift and for a late step.
+        // Invariant I14: A leader that loses its vote steps down within an election timeout after that change is
+        // committed.
+        //
+        // The tolerance is for clock drift and for a late step.
         if let votelessSince, !isPaused, pausedUntil == 0,
             scheduler.now - votelessSince > timing.electionTimeout.lowerBound * 5 / 4 + timing.heartbeatInterval * 2
         {
@@ -493,7 +495,10 @@ package final class SimulatedNode: @unchecked Sendable {
         return nil
     }
 
-    /// I45: a node that accepts local reads has applied all that it was ever ready to show. Damage may cost it entries.
+    /// Invariant I45: A node that accepts local reads has applied every entry that it could have shown to a client
+    /// before a restart.
+    ///
+    /// Damage may cost it entries.
     private func checkFloor(_ status: NodeStatus) {
         if shown.incarnation != status.incarnation || isRotten { shown = (status.incarnation, 0) }
         guard let gate = storeNode?.gate, gate.isOpen else { return }

@@ -224,6 +224,8 @@ package final class Workload: @unchecked Sendable {
                 let isForFollowers =
                     error.isQuorumFull
                     && nodes.contains { ($0.fileSystem.isLimited || $0.roomSince > 0) && !$0.hasHadRoom }
+                // Invariant I32: A write is refused for lack of space only if the leader has none, or if full
+                // followers, with those that are silent, leave it no quorum.
                 if error.code == .outOfSpace, !isForFollowers, target.lifetime === lifetime, let termAsLeader,
                     termAsLeader == target.termAsLeader, target.hasHadRoom
                 {
@@ -336,6 +338,7 @@ package final class Workload: @unchecked Sendable {
         }
     }
 
+    /// Invariant I23: Every accepted call is answered exactly once.
     private func settle(_ position: Int, _ end: Call.End) {
         if calls[position].end != .open {
             checker.fail("I23", "call \(position + 1) completed twice: \(calls[position].end), then \(end)")

@@ -79,7 +79,8 @@ extension SafetyChecker {
 
     // MARK: Commits
 
-    /// I36: a witness stands in only for voters with data that are absent.
+    /// Invariant I36: Commits are on as many voters with data as make a majority, or on all that are not absent.
+    /// `docs/internals/safety/zones-and-witnesses.md` says when a voter is absent.
     func checkDataCopies(of index: LogIndex, heldBy holders: [NodeID], by status: NodeStatus) {
         guard !witnesses.isEmpty, status.role == .leader, let log = answers[status.id],
             now() >= leadersAwakeAt[status.id] ?? 0
@@ -107,7 +108,7 @@ extension SafetyChecker {
             && own.applicationVersion >= configuration.policy.applicationVersion
     }
 
-    /// I37: an entry that a leader commits is on disk in as many zones as the policy asks for.
+    /// Invariant I37: Commits are on members with data in as many zones as the policy requires.
     func checkZones(of index: LogIndex, heldBy holders: [NodeID], by status: NodeStatus) {
         guard status.role == .leader, status.configuration?.policy.durableZones != 1 else { return }
         let isPlaced = configurations(of: status).contains { configuration in
@@ -124,7 +125,8 @@ extension SafetyChecker {
 
     // MARK: Reports and changes
 
-    /// I39: a leader reports no copy that does not exist, and no failure as tolerable that could take the last one.
+    /// Invariant I39: A leader reports no copy that does not exist, and no failure tolerance that could lose committed
+    /// entries.
     func checkReport(_ status: NodeStatus) {
         guard !witnesses.isEmpty, status.peers != before[status.id]?.peers, let configuration = status.configuration,
             case let index = status.commitIndex, index.rawValue <= committed.count

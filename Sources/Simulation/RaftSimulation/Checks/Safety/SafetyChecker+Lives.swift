@@ -43,7 +43,9 @@ extension SafetyChecker {
         elections?.arrived(from: sender, at: node, now: now())
     }
 
-    /// I15: a node that has met one incarnation of another accepts nothing from a second one.
+    /// Invariant I15: Having heard one incarnation of a member, a node accepts no other, even after a crash, until a
+    /// newer configuration replaces it. A joining node durably records the join before storing anything. See
+    /// `docs/internals/safety/incarnations.md`.
     func arrived(from sender: NodeID, _ incarnation: Incarnation?, at node: NodeID) {
         guard let incarnation else { return }
         met.insert(NodePair(from: sender, to: node))

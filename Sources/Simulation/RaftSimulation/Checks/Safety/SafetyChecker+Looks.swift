@@ -43,7 +43,8 @@ extension SafetyChecker {
         }
     }
 
-    /// I22: the amounts of data in flight and of uncommitted data are limited.
+    /// Invariant I22: Appends in flight and uncommitted bytes stay within their limits. A node builds a second snapshot
+    /// at the same entry only after damage.
     func checkBounds(_ status: NodeStatus) {
         let limits = ownLimits[status.id] ?? limits
         for peer in status.peers where peer.inflightCount > limits.maximumInflightAppends {

@@ -16,7 +16,10 @@ extension ClusterConfiguration {
 }
 
 extension SafetyChecker {
-    /// I13: the configuration in force is in the log, whether committed or not.
+    /// Checks that the configuration in force is in the log, whether committed or not.
+    ///
+    /// Invariant I13: The effective configuration comes from the log, or is a snapshot's committed one. Each voter set
+    /// counts separately, and nobody else counts.
     func checkConfiguration(_ status: NodeStatus, isWriting: Bool) {
         let id = status.configurationID
         if id != before[status.id]?.configurationID, let said = configurations[id], status.configuration != said {

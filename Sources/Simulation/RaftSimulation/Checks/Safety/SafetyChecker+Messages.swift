@@ -33,6 +33,7 @@ extension SafetyChecker {
         }
     }
 
+    /// Invariant I9: A node votes once per term, and reports only a durable term, vote or log.
     package func replying(_ reply: PeerReply, from node: NodeID, to asker: NodeID) {
         acknowledged(reply, by: node, to: asker)
         if case .heartbeat(let heartbeat) = reply { messages?.sent(heartbeat, by: node) }

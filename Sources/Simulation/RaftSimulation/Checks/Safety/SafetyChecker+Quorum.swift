@@ -84,8 +84,10 @@ extension SafetyChecker {
         return found
     }
 
-    /// I31: a leader begins a membership change only if it has recently heard from a majority of each set of voters.
-    /// Otherwise neither the change nor any later entry might ever be committed.
+    /// Invariant I31: A change of voters starts only if a majority of each set has just answered. If enough zones for
+    /// the copies answer before a change, enough answer after it.
+    ///
+    /// Without that majority, neither the change nor any later entry might ever be committed.
     func checkChange(_ status: NodeStatus) {
         let node = status.id
         guard status.role == .leader, let old = before[node], old.role == .leader,
@@ -102,7 +104,8 @@ extension SafetyChecker {
         )
     }
 
-    /// I34: a membership change that is reported as complete is committed.
+    /// Invariant I34: A change reported as done is committed. One that changes nothing is answered only after a quorum
+    /// confirms the leader.
     ///
     /// - Parameter count: The number of committed entries when the change was requested.
     func checkDone(_ request: ConfigurationRequest, since count: Int, by node: NodeID) {

@@ -120,6 +120,9 @@ extension SafetyChecker {
     }
 
     /// I8, I10: checks what a status says about the snapshot, the start of the log, and the disk.
+    ///
+    /// Invariant I10: Purged ≤ newest durable snapshot ≤ committed ≤ last index, and purged ≤ applied ≤ committed.
+    /// Whatever counts as durable is on disk.
     func checkSnapshot(_ status: NodeStatus) {
         let node = status.id
         let index = status.snapshot?.last.index ?? 0
@@ -143,7 +146,10 @@ extension SafetyChecker {
         }
     }
 
-    /// I20: a restored state is equal to the one after applying every entry through `last`.
+    /// Checks that a restored state is equal to the one after applying every entry through `last`.
+    ///
+    /// Invariant I20: A snapshot restores the state and sessions after its last entry. All nodes have the same state
+    /// after the same entry.
     func restored(_ state: UInt64, after command: LogIndex, through last: LogID, on node: NodeID) {
         if command > 0, let expected = applied[command]?.state, expected != state {
             fail("I20", "node \(node) restored a state that differs from the one after entry \(command)")

@@ -3,7 +3,9 @@ internal import Raft
 // Logs of witnesses, which store blank entries with the ids of the real ones.
 
 extension SafetyChecker {
-    /// I3: returns the prefix hash of an entry that a node with data has stored.
+    /// Returns the prefix hash of an entry that a node with data has stored.
+    ///
+    /// Invariant I3: Entries with the same index and term are equal, as are all before them.
     func stored(_ entry: Entry, _ mirror: Mirror, on node: NodeID) -> UInt64 {
         let prefix = Self.extend(mirror.entries.last?.prefix ?? 0, by: entry)
         let other = known.updateValue(prefix, forKey: entry.id)
@@ -48,6 +50,10 @@ extension SafetyChecker {
 
     /// I3, I35: returns the prefix hash that an entry has on other nodes, or 0 as long as none of them has it. A witness
     /// stores the entry without its content.
+    ///
+    /// Invariant I35: Once recorded, a witness never campaigns and stores no commands or state. It has only entries
+    /// that members with data hold in the required zones, and that are on a majority counting the witnesses. So it
+    /// refuses a candidate only for entries that may be committed.
     func witnessed(_ entry: Entry, _ mirror: Mirror, on node: NodeID) -> UInt64 {
         let last = mirror.entries.last?.term ?? 0
         if let other = predecessors[entry.id], other != last {

@@ -181,6 +181,7 @@ package final class SafetyChecker: @unchecked Sendable {
         }
     }
 
+    /// Invariant I2: A leader never truncates its log.
     private func truncate(_ node: NodeID, through id: LogID) {
         let keep = Int(id.index.rawValue)
         let state = mirrors[node]!.hardState
@@ -219,11 +220,10 @@ package final class SafetyChecker: @unchecked Sendable {
         }
     }
 
-    /// I12: a leader appends a configuration only after the previous one and an entry of its own term are committed.
-    /// The two configurations must share a set of voters, because a majority of it decides in both.
-    ///
-    /// There are two exceptions: a leader may take back a change that it has begun itself before that is committed, and it
-    /// may ask for copies in fewer zones at any time, because that changes no vote.
+    /// Invariant I12: A configuration is appended only after its predecessor and an entry of the leader's term are
+    /// committed; the two share a voter set, because a majority of that set decides in both. Exceptions: a leader may
+    /// take back its own uncommitted change, and may require copies in fewer zones at any time, because that changes no
+    /// vote. A change that names the expected configuration (`--if-entry`) is made only if the members are still those.
     private func note(_ entry: Entry, on node: NodeID) {
         let previous = mirrors[node]!.configurations.last
         if let old = previous.flatMap({ configurations[$0] })?.voterSets,
@@ -259,6 +259,7 @@ package final class SafetyChecker: @unchecked Sendable {
         mirror.configurations.append(entry.id)
     }
 
+    /// Invariant I4: A new leader has every committed entry.
     private func checkCompleteness(of node: NodeID, committedCount: Int) {
         guard committedCount > 0 else { return }
         let last = committed[committedCount - 1]
@@ -283,7 +284,11 @@ package final class SafetyChecker: @unchecked Sendable {
         appliedOn[node] = nil
     }
 
-    /// I21: after a crash the disk returns everything that was acknowledged, and some prefix of the writes in progress.
+    /// Checks that after a crash the disk returns everything that was acknowledged, and some prefix of the writes in
+    /// progress.
+    ///
+    /// Invariant I21: A node reopens with everything acknowledged. Only damage prevents that, and nothing wrong is
+    /// served. An unreadable snapshot never replaces a log.
     package func recovered(_ log: RecoveredLog, _ entries: [Entry], on node: NodeID) {
         elections?.recovered(log.hardState, on: node)
         let old = mirrors[node]!
@@ -342,6 +347,7 @@ package final class SafetyChecker: @unchecked Sendable {
                 knowsCommitInTerm: committed.indices.contains(position)
                     && committed[position].id.term == status.currentTerm,
                 isAheadOfVoters: status.role == .leader && answers[node]?.isAheadOfVoters(status) ?? true))
+        // Invariant I24: No message stops a node. A disk failure does, with a reason.
         guard status.role != .stopped || status.stopReason == nil else {
             return fail("I24", "node \(node) stopped: \(status.stopReason!)")
         }
@@ -362,6 +368,8 @@ package final class SafetyChecker: @unchecked Sendable {
                 reads.changed(node, from: configuration, now: now())
             }
             let (from, to) = (old.commitIndex, status.commitIndex)
+            // Invariant I8: A running node's term, commit index, applied index, newest snapshot and first index never
+            // decrease.
             if status.currentTerm < old.currentTerm {
                 fail("I8", "node \(node): term \(old.currentTerm) to \(status.currentTerm)")
             }
@@ -409,7 +417,16 @@ package final class SafetyChecker: @unchecked Sendable {
         return lost
     }
 
-    /// I6, I7, I11: an entry that a node considers committed is durable on a majority, and its leader could commit it.
+    /// Checks that an entry that a node considers committed is durable on a majority, and that its leader could commit
+    /// it.
+    ///
+    /// Invariant I6: Committed entries are on a majority of disks, including crashed members'. What a leader counts for
+    /// a peer is on that peer's disk, and was acknowledged in this term.
+    ///
+    /// Invariant I7: Committed entries are never truncated, changed or lost. A copy that the commit did not need may be
+    /// lost to an earlier leader's late message, and is sent again.
+    ///
+    /// Invariant I11: A leader counts copies only of its own term's entries.
     private func checkCommit(_ status: NodeStatus) {
         let index = status.commitIndex
         if Int(index.rawValue) <= committed.count { return checkHeld(status) }
@@ -450,11 +467,15 @@ package final class SafetyChecker: @unchecked Sendable {
     func appliedIndex(_ serial: UInt64) -> LogIndex? { appliedSerials[serial] }
 
     /// Records that the client was told that this command certainly has no effect.
+    ///
+    /// Invariant I19: A command is never applied if its caller was told that nothing happened.
     func refused(_ serial: UInt64) {
         refusedSerials.insert(serial)
         if appliedSerials[serial] != nil { fail("I19", "call \(serial) was refused after it had been applied") }
     }
 
+    /// Invariant I5: All nodes apply the same commands, in order and after their commit, at the index the caller was
+    /// told.
     func applied(_ serial: UInt64, at id: LogID, on node: NodeID, state: UInt64) {
         if let other = applied[id.index] {
             if other.serial != serial {
