@@ -7,7 +7,7 @@ internal import Raft
 /// It takes the place of the hash that `etcdctl snapshot save` appends, which every release since 0.3.0 skips.
 package struct BackupLabel: Hashable, Sendable {
     private static let (size, timeSize, nameSize) = (32, 5, 23)
-    /// Release 0.4.0 wrote this, the time as an i64, and no name.
+    /// Release 0.4.0 wrote this title, the seconds as an i64 and 12 zeros, and no name.
     private static let earlierTitle = Array("RAFTDATE".utf8)
 
     /// In seconds since 1970-01-01 UTC.

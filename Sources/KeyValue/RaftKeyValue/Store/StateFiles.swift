@@ -9,6 +9,7 @@ struct StateFiles {
     let directory: String
 
     var hasState: Bool { access(directory + "/" + IndexFile.name, F_OK) == 0 }
+    /// Releases before 0.3.0 wrote `data.mdb` and `mark`, with layout 4.
     var hasOlderState: Bool { access(directory + "/data.mdb", F_OK) == 0 }
 
     /// Removes the marker first, so that a start never trusts what an interrupted removal leaves.
