@@ -1,6 +1,8 @@
 /// Lets a busy node and its Applier wake each other once for many runs. A run with callers is never delayed, so a leader only
 /// hears later that it was applied. Safe to use on any thread.
 ///
+/// A waiting read, a watch or `until` ends the delay. An inline state machine is never delayed.
+///
 /// Why it is safe: only wake-ups are left out. Each message is in its mailbox at once and in order, so a read finds the
 /// same state as without the delay.
 final class ApplyDelay: Activated {

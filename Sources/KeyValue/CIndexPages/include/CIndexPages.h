@@ -7,6 +7,9 @@
 
 // Checksums for the pages of an LMDB file: see docs/internals/decisions.md. A function that returns false has found
 // damage, and has set `damaged_page`.
+//
+// Before LMDB reads, the path from the root to the key is verified, so damage during a run is noticed too. The new
+// pages of a commit are sealed before any result leaves. An index without seals is read and checked once in full.
 
 /// What is recorded about one page. Those of the two meta pages have the transaction's id in `rows`.
 typedef struct {

@@ -6,6 +6,10 @@ internal import CLMDB
 /// The journal is in the index, so it is committed and verified with the rest. When it is too long, its oldest entries
 /// *expire*: one that is still current moves to its key's row. A busy key has been replaced again by then.
 ///
+/// New keys, deletions and keys above 511 bytes change their pages directly. An idle node empties the journal slowly,
+/// unless its disk is full. A stop leaves the journal as it is, because emptying it enlarges the index. With 100,000
+/// short keys, a full journal takes about 8 MiB of memory, and adds up to half a second to a start.
+///
 /// Invariants:
 /// - The recent locations are the result of replaying the journal. That restores them after a start or an aborted write.
 /// - Each of their keys has a row in ``Databases/values``. So the rows alone decide which keys exist, and in which order.

@@ -5,6 +5,10 @@ internal import RaftCodable
 ///
 /// A program compiles it once for each type of message, so it holds only the steps that need that type. As with
 /// `MachineHooks`, a program cannot create this value.
+///
+/// The code returns the reply as a value, and the session encodes it: a reply without a session needs no bytes on a
+/// follower, and the form of `Data` depends on who reads it. Messages with an idempotency key and those from other
+/// actors are decoded first, and then run the same code unspecialized.
 @_documentation(visibility: internal)
 public struct MessageHooks: Sendable {
     @usableFromInline let type: any ActorMessage.Type

@@ -3,6 +3,9 @@ internal import Raft
 /// Encoded actors, in the order of their ids.
 ///
 /// Invariant: this build of the program has written each state, and has read it back.
+///
+/// If an actor's `init(from:)` throws later all the same, the error names the actor. A query for that actor fails, a
+/// message to it stops the replica, and no snapshot can be built.
 struct SavedActors: Sendable {
     struct Position {
         var page = 0
