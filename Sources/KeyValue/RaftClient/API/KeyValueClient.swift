@@ -14,6 +14,11 @@ public import RaftTransport
 /// lost throws `RaftClientError.Code.outcomeUnknown`.
 ///
 /// Concurrent puts, deletions and swaps may travel in batches. Each has its own result, and their order is not defined.
+/// Writes of up to about 4 KB are batched while four or more are in flight. A batch takes the calls that are ready, and
+/// waits for no others. A batched write may time out up to 10 ms late. With `Options.tracer` or
+/// `Options.forwardsWrites`, each write is sent alone.
+///
+/// `withKeyValueClient` closes its client. If you use the initializer, call `close()` yourself.
 ///
 /// If a node leaves a ping unanswered for 0.3 s and three round trips, new calls go to other endpoints, if there are
 /// any, and so do pending calls that are safe to repeat. Other pending writes wait until the connection is given up,

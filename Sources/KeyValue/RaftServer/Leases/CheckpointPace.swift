@@ -1,5 +1,9 @@
 /// Decides when a leader writes the idle times of leases. Often at first, so that even short terms count; then so rarely
 /// that a restart forgets a fifth of the term, or five minutes.
+///
+/// A restart of all members extends a lease by the time since the last such entry. The entries are at least a second
+/// apart, or a millisecond for each lease if that is longer. A state that is rebuilt from a snapshot lacks the earlier
+/// ones.
 struct CheckpointPace {
     private var times: (first: Duration, last: Duration)?
 
