@@ -1,6 +1,3 @@
-// with: Examples/KeyValue/Election/Election.swift
-// with: Examples/KeyValue/Election/Resource.swift
-
 func connect() async throws {
     // block: let folder
 }
@@ -9,8 +6,4 @@ func call(client: KeyValueClient, prefix: [UInt8], key: [UInt8], me: [UInt8], re
     // block: let first
     // block: let result
     // block: for try await event
-}
-
-func lead(client: KeyValueClient, store: Resource, report: String) async throws {
-    // block: let leadership
 }
