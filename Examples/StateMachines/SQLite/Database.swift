@@ -7,6 +7,23 @@ import Raft
 /// therefore the state after exactly one entry, and contains its id. The file is a cache of the log, so SQLite need not
 /// sync it with every command (`synchronous = NORMAL`). After a power cut the last commands may be missing; the node
 /// applies them again.
+///
+/// `SQLGuard` refuses commands whose result could differ between members, such as those with `random()`, date
+/// functions, `sin`, `pow` or `AUTOINCREMENT`. It also refuses `PRAGMA`, `ATTACH`, transactions, and temporary or
+/// virtual tables. The output says why. The example has these limits:
+///
+/// - An endless statement hangs every member, at every start. Accept no untrusted SQL.
+/// - Adding a column with `CHECK`, or a generated `NOT NULL` column, is refused. Copy the rows to a new table.
+/// - Foreign keys are not enforced. Values have at most 1 MiB. Result rows are held in memory.
+/// - There are no sessions. To make retries safe, give commands an id in a `UNIQUE` column.
+///
+/// All members need the same build of SQLite, because unordered rows and `printf` depend on it. To update SQLite:
+///
+/// 1. Remove any member that lags or has crashed, because it would apply old commands with the new version.
+/// 2. Stop sending commands, and wait until all members have the same `lastApplied`.
+/// 3. Stop all members cleanly, and start them with the new version.
+/// 4. If you have removed a member, let the others take snapshots with `maximumKeptEntries` 0. Then add it with an
+///    empty disk, so that it gets a snapshot instead of the old commands.
 struct Database: StateMachine {
     /// One or several SQL statements. Either all of them take effect, or none.
     struct Command: ReplicatedCommand, Codable {
