@@ -5,21 +5,32 @@ internal import RaftPlatform
 ///
 /// The command `serve` runs one host, with the flags, environment variables and signals of `raft serve`. The command `dev`
 /// runs three on this machine, and makes their certificates. The command `actor` lists, shows and calls actors.
+///
+/// The exit codes are those of `raft`, also for a `RaftClientError` that one of your commands throws. An argument that
+/// is not UTF-8 is wrong usage.
 public protocol ActorProgram: ActorService {
     /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
     /// is called `serve`, `dev` or `actor` replaces ours.
     static var commands: [any ParsableCommand.Type] { get }
 
     /// Changes the defaults of a host, and of each of its groups. Flags and variables have precedence.
+    ///
+    /// `--backup` replaces all your settings for backups, and `--peer-listen` all those of the listener for members.
+    /// `applicationVersion` is always the service's `version`.
     static func configure(host: inout HostOptions, groups: inout Configuration)
 
     /// Runs on every host once it has started. Set the handlers of effects here, and do any other work.
     ///
-    /// The host continues if this returns, and stops if it throws. A signal to stop cancels it, and the host serves
-    /// until it has ended.
+    /// The groups may have no leaders yet. The host continues if this returns. It exits with 1 if this throws, unless
+    /// the error is a hold after a trap. A signal to stop cancels it, and the host serves until it has ended.
+    ///
+    /// Under `dev` all hosts share a machine, so derive a port of your own from `host.id`.
     static func run(on host: ActorHost<Self>) async throws
 
     /// Calls `LoggingSystem.bootstrap` for `serve`. By default the log goes to standard error.
+    ///
+    /// With another backend, `--log-level` sets only the level of the host's logger, and the format is yours. The
+    /// default backend writes a line's `error:` as the metadata `error.message` and `error.type`.
     static func bootstrapLogging()
 }
 

@@ -1,6 +1,7 @@
 /// Writes a ``DevRecord`` for each call of an actor on one host of `dev`.
 ///
 /// Under load it leaves calls out, so that `dev` stays fast. A difference in a state then shows at a later call.
+/// It compares about 5,000 values a second, and leaves out the state of an actor with more than 20,000 values.
 final class DevRecorder: Sendable {
     /// Names the file to which the hosts of `dev` append. It is no setting of `serve`.
     static let variable = "SWIFT_RAFT_DEV_CALLS"

@@ -5,6 +5,9 @@ internal import RaftCodable
 ///
 /// The first request for a group takes a view of its actors, which the next requests use. A view that is gone is taken
 /// again, so its limits cost only time.
+///
+/// A page has about 256 KiB. A view costs as much memory as one for a snapshot: a copy of the table of changed actors,
+/// and the old states of the actors that change meanwhile.
 package final class ActorExporter: Sendable {
     private struct Key: Equatable {
         let export: UInt64

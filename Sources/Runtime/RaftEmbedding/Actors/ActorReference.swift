@@ -22,6 +22,10 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
     /// messages with that key to this actor are not applied, and get the first one's reply. So it is safe to call this again
     /// after any error, and after a restart.
     ///
+    /// A repetition must have the same value as the first message. The order of a set makes no difference, and neither
+    /// does a new property that is nil. But `0.0` differs from `-0.0`, `Decimal(string: "0.00")` differs from `0`, and
+    /// two Unicode forms of one text differ.
+    ///
     /// - Throws: `RaftClientError.Code.refused` if the key was used for another message.
     @discardableResult
     public func send<Message: ActorMessage<Target>>(

@@ -1,6 +1,7 @@
 /// Gives the coding of a large value time in proportion to its size, before it counts as a hang.
 ///
-/// Otherwise a client could have a correct call held, or end a busy host, with a long list in JSON.
+/// Otherwise a client could have a correct call held, or end a busy host, with a long list in JSON. The time grows by a
+/// second for each 8 KiB of JSON.
 final class CodingAllowance: BatchProgress {
     /// Enough for a debug build on a busy machine.
     private static let bytesPerLook = 4 << 10
