@@ -1,0 +1,15 @@
+// with: Examples/StateMachines/Durable/Votes.swift
+import RaftRuntime
+
+func start(tls: TLSFiles, members: InitialMembers) async throws {
+    // block: let raft
+}
+
+func administer(admin: AdminClient) async throws {
+    // block: try await admin.setDurableZones
+    // block: try await admin.setPreferredZone
+}
+
+func write(node: RaftNode<Votes>) async throws {
+    // block: _ = try await node.propose
+}
