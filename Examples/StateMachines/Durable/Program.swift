@@ -1,31 +1,58 @@
+import Foundation
 import RaftRuntime
+import ServiceLifecycle
 
-/// One of three nodes. It votes for ann every second.
+/// One node of the cluster.
 @main
 struct Program {
-    static func main() async throws {
-        // The number of this node, and the addresses of all three.
-        let arguments = Array(CommandLine.arguments.dropFirst())
-        guard arguments.count == 4, let number = Int(arguments[0]), (1...3).contains(number) else {
-            return print("usage: \(CommandLine.arguments[0]) NUMBER ADDRESS-OF-1 ADDRESS-OF-2 ADDRESS-OF-3")
-        }
+    static func main() async {
         let logger = Logger(label: "votes")
-        let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
+        do {
+            var options = NodeOptions<Votes>()
+            options.health = Settings.optional("RAFT_HEALTH")
+            options.metrics = Settings.optional("RAFT_METRICS")
+            let raft = try await RaftNodeService(
+                id: Settings.nodeID(Settings.required("RAFT_ID")),
+                directory: Settings.required("RAFT_DATA"),
+                machine: Votes(),
+                listen: Settings.required("RAFT_LISTEN"),
+                tls: TLSFiles(
+                    certificate: Settings.required("RAFT_CERT"), key: Settings.required("RAFT_KEY"),
+                    ca: Settings.required("RAFT_CA")),
+                members: Settings.members(),
+                options: options,
+                configure: { $0.zone = Settings.optional("RAFT_ZONE") })
 
-        try await withRaftNode(
-            id: NodeID(UInt64(number)), directory: "votes-\(number)", machine: Votes(), listen: arguments[number],
-            tls: TLSFiles(certificate: "peer-\(number).pem", key: "peer-\(number)-key.pem", ca: "ca.pem"),
-            members: [1: arguments[1], 2: arguments[2], 3: arguments[3]]
-        ) { node in
-            // The node stops when this closure returns or throws.
-            while true {
+            // Services stop in reverse order, so the node comes before those that call it.
+            let group = ServiceGroup(
+                services: [raft, Voting(node: raft.node, logger: logger)],
+                gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            try await group.run()
+        } catch {
+            // The node could not start, or had to stop. The error says why, and what to do.
+            logger.critical("\(error)")
+            exit(1)
+        }
+    }
+}
+
+/// Votes for ann every second. Your web server or worker takes this place.
+struct Voting: Service {
+    let node: RaftNode<Votes>
+    let logger: Logger
+
+    func run() async {
+        let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
+        await cancelWhenGracefulShutdown {
+            while !Task.isCancelled {
                 do {
                     let votes = try await node.propose(.init(name: "ann"), options: options)
-                    logger.info("ann has \(votes) votes")
+                    let counts = try await node.read(timeout: .seconds(5)) { $0.counts }
+                    logger.info("ann has \(votes) votes; a read sees \(counts)")
                 } catch {
                     logger.warning("no answer: \(error)")
                 }
-                try await Task.sleep(for: .seconds(1))
+                try? await Task.sleep(for: .seconds(1))
             }
         }
     }
