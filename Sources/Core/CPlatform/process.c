@@ -8,7 +8,6 @@
 #if RAFT_LINUX
 #include <malloc.h>
 #elif RAFT_DARWIN
-#include <malloc/malloc.h>
 #include <sys/sysctl.h>
 #endif
 
@@ -33,16 +32,6 @@ int64_t raft_open_files(void) { return sysconf(_SC_OPEN_MAX); }
 bool raft_sockets_leave_signals(void) {
     struct sigaction action;
     return RAFT_DARWIN || (sigaction(SIGPIPE, NULL, &action) == 0 && action.sa_handler == SIG_IGN);
-}
-
-long raft_allocated_size(void *block) {
-#if RAFT_LINUX
-    return (long)malloc_usable_size(block);
-#elif RAFT_DARWIN
-    return (long)malloc_size(block);
-#else
-    return 0;
-#endif
 }
 
 void raft_trim_memory(void) {

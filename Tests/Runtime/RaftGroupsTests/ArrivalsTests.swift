@@ -11,10 +11,10 @@ struct ArrivalsTests {
 
     /// Passes work to three replicas, after a sync of so many writes has begun.
     private func arrive(duringWriteCount writeCount: Int) -> Arrivals {
-        let (grid, share) = (GridLoop(loop), HostShare(MemoryBudget(byteCount: 0), rests: false, noticeDelay: .zero))
+        let grid = GridLoop(loop)
         grid.arrivals.syncBegins(writeCount: writeCount)
         for _ in 0..<3 {
-            grid.arrivals.post(Block { [count] in count.withLock { $0 += 1 } }, to: ReplicaLoop(grid, share))
+            grid.arrivals.post(Block { [count] in count.withLock { $0 += 1 } }, to: ReplicaLoop(grid))
             loop.run()
         }
         return grid.arrivals

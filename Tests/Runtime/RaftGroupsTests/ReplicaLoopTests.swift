@@ -11,9 +11,9 @@ struct ReplicaLoopTests {
     ) async -> [String] {
         let thread = ThreadLoop(name: "test")
         defer { thread.stop() }
-        let (grid, share) = (GridLoop(thread), HostShare(MemoryBudget(byteCount: 0), rests: false, noticeDelay: .zero))
+        let grid = GridLoop(thread)
         let (names, noted) = AsyncStream.makeStream(of: String.self)
-        thread.post(Block { work(ReplicaLoop(grid, share), ReplicaLoop(grid, share)) { noted.yield($0) } })
+        thread.post(Block { work(ReplicaLoop(grid), ReplicaLoop(grid)) { noted.yield($0) } })
         return await names.prefix { $0 != "end" }.reduce(into: []) { $0.append($1) }
     }
 
@@ -47,8 +47,8 @@ struct ReplicaLoopTests {
     func atOnce() async {
         let names = await order { first, second, note in
             second.post(Block { note("earlier") })
-            second.run(isAcknowledgement: false) { second.post(Block { note("later") }) }
-            first.run(isAcknowledgement: false) { first.post(Block { note("at once") }) }
+            second.run { second.post(Block { note("later") }) }
+            first.run { first.post(Block { note("at once") }) }
             first.post(Block { note("end") })
         }
         #expect(names == ["at once", "earlier", "later"])

@@ -85,8 +85,6 @@ static inline void raft_prefetch(const void *address, long size) {
     for (long offset = 0; offset < size; offset += 64) __builtin_prefetch((const char *)address + offset, 1);
 }
 
-/// The size of a block from `malloc`; 0 if the system does not tell.
-long raft_allocated_size(void *block);
 /// Gives the free pages of `malloc` back to the system, where it does not do so itself.
 void raft_trim_memory(void);
 

@@ -109,14 +109,6 @@ public struct EntryBatch: Sendable {
         return (0..<count).map { self[$0] }.filter { $0.kind == .configuration }
     }
 
-    /// For a ``WorkingSet``.
-    var addresses: (bytes: Int, offsets: Int) {
-        (
-            storage.withUnsafeBytes { Int(bitPattern: $0.baseAddress) },
-            offsets.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
-        )
-    }
-
     var mayHoldConfigurations: Bool { flags & EntryKind.configuration.flag != 0 }
 
     /// Whether the batch may hold session entries. If false, it holds none.

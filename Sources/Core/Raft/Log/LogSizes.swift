@@ -18,8 +18,6 @@ struct LogSizes: Sendable {
 
     init(from index: LogIndex) { marks = [Mark(index: index, total: 0)] }
 
-    func add(to set: inout WorkingSet) { set.add(storageOf: marks) }
-
     mutating func append(_ bytes: Int, through index: LogIndex) {
         let newest = marks[marks.count - 1]
         let total = newest.total + bytes

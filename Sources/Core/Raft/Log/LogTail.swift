@@ -113,20 +113,6 @@ struct LogTail: Sendable {
         return result
     }
 
-    func add(to set: inout WorkingSet) {
-        set.add(storageOf: terms.starts)
-        set.add(storageOf: batches)
-        sizes.add(to: &set)
-    }
-
-    func noteNewest(in set: inout WorkingSet) {
-        guard let (bytes, offsets) = batches.last?.addresses else { return }
-        let slot = batches.withContiguousStorageIfAvailable {
-            Int(bitPattern: $0.baseAddress?.advanced(by: $0.count - 1))
-        }
-        set.newest = (bytes, offsets, slot ?? 0)
-    }
-
     /// The memory that the batches take. For batches of one small entry, most of it is not their bytes.
     var footprint: Int { byteCount + batches.count * 192 }
 

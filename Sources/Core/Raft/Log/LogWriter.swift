@@ -88,7 +88,7 @@ actor LogWriter: Activated {
         replies = []
         newest = nil
         job = next
-        if let queue { next.join(queue, share) } else { disk.post(next) }
+        if let queue { next.join(queue) } else { disk.post(next) }
     }
 
     /// Lets the write in progress succeed without waking this loop, if nothing here waits for it. Call ``awaitAgain()``
@@ -214,7 +214,6 @@ final class LogWriteJob: Activated, SkippableCompletion, @unchecked Sendable {
     private(set) var shortage: RaftError?
     private(set) var result: Result<Void, RaftError>?
     private let done: @Sendable () -> Void
-    private var share: HostShare?
 
     init(
         store: any LogStore, operations: [LogOperation], id: WriteID?, replies: [AddressedReply],
@@ -227,11 +226,9 @@ final class LogWriteJob: Activated, SkippableCompletion, @unchecked Sendable {
         self.done = done
     }
 
-    func join(_ queue: any QueueingLogStore, _ share: HostShare?) {
-        self.share = share
+    func join(_ queue: any QueueingLogStore) {
         // The operations are released now, while they are in the processor's cache.
         queue.write(exchange(&operations, with: []), skippable: self) { [self] outcome in
-            self.share?.prefetch(isForStep: false)
             if case .success(let found) = outcome { shortage = found }
             result = outcome.map { _ in }
             done()

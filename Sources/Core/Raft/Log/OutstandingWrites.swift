@@ -26,8 +26,6 @@ struct OutstandingWrites: Sendable {
     /// When the oldest outstanding write was started.
     var oldestSince: Instant? { writes.first?.since }
 
-    func add(to set: inout WorkingSet) { set.add(storageOf: writes) }
-
     mutating func begin(last: LogIndex, hardState: HardState, now: Instant) -> WriteID {
         let id = WriteID(rawValue: nextID)
         nextID += 1

@@ -121,14 +121,6 @@ public struct ClusterConfiguration: Hashable, Sendable {
     }
     private let contents: Contents
 
-    func add(to set: inout WorkingSet) {
-        set.add(contents)
-        set.add(storageOf: members)
-        set.add(storageOf: voters)
-        set.add(storageOf: voterSets)
-        for voters in voterSets { set.add(storageOf: voters) }
-    }
-
     /// The set of voters, or two sets while a change of voters is under way (joint consensus, §6). Decisions then need
     /// a majority of each. Each set is sorted and not empty.
     public var voterSets: [[NodeID]] { contents.voterSets }

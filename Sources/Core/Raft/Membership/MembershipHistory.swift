@@ -64,11 +64,6 @@ struct MembershipHistory: Sendable {
     /// entry.
     private(set) var clusterGenerationID: UInt64?
 
-    func add(to set: inout WorkingSet) {
-        set.add(storageOf: entries)
-        current?.add(to: &set)
-    }
-
     mutating func append(_ configuration: ClusterConfiguration, at id: LogID) {
         if id.index == 1 { clusterGenerationID = configuration.bootstrapID }
         let isBinding = entries.last?.configuration.hasSameMembers(as: configuration) ?? false

@@ -85,11 +85,6 @@ package final class HostShare: @unchecked Sendable {
     private let conditions: HostConditions
     private var tailBytes = 0
     private var uncommittedBytes = 0
-    /// Empty until the node has been busy.
-    var workingSet = WorkingSet()
-    private var newestIndex = LogIndex.zero
-    /// The host's own objects for this node, which belong to its working set.
-    package var companions: () -> [AnyObject] = { [] }
     /// As of the last step. Log and transport must report on the node's loop, and never during a step.
     var unawaited = Unawaited()
 
@@ -135,10 +130,6 @@ package final class HostShare: @unchecked Sendable {
     func settle(_ state: inout NodeState, as role: NodeRole, uncommitted: Int) {
         state.timeoutPercentage = conditions.timeoutPercentage
         if candidacy != nil || state.awaitedTurn != nil || role == .candidate { noteCandidacy(state, role) }
-        if newestIndex != state.log.last.index {
-            newestIndex = state.log.last.index
-            state.log.noteNewest(in: &workingSet)
-        }
         state.allowedUncommittedBytes = budget.uncommitted.change(&uncommittedBytes, to: uncommitted)
         let allowed = budget.tails.change(&tailBytes, to: state.log.footprint)
         state.shrinkTail(to: state.isResting ? 0 : allowed)
@@ -152,13 +143,6 @@ package final class HostShare: @unchecked Sendable {
         candidacy = current
         onCandidacy(current)
     }
-
-    /// Begins to load the node into the processor's cache.
-    ///
-    /// - Parameter isForStep: false if it only takes a message.
-    package func prefetch(isForStep: Bool) { workingSet.prefetch(isForStep: isForStep) }
-
-    package var awaitsAcknowledgements: Bool { !unawaited.acknowledgements && !unawaited.waivers }
 
     /// Gives everything back, once the node has ended.
     package func release() {

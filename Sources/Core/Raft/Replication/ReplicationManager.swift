@@ -80,14 +80,6 @@ actor ReplicationManager {
         stream(peer, id)?.onLoop(request) { $0.send($1) }
     }
 
-    func add(to set: inout WorkingSet) {
-        guard !slots.isEmpty else { return }
-        set.add(self)
-        set.add(storageOf: slots)
-    }
-
-    var openStreams: [ReplicationStream] { slots.compactMap(\.slot.stream) }
-
     private func stream(_ peer: NodeID, _ id: StreamID) -> ReplicationStream? {
         // By position, because a slot is costly to copy.
         guard let at = slots.indices.first(where: { slots[$0].peer == peer }), let stream = slots[at].slot.stream

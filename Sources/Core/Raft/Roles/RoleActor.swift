@@ -20,7 +20,6 @@ protocol RoleActor: Actor {
     nonisolated func releaseState() -> NodeState?
     /// Updates `status` from this role.
     nonisolated func report(into status: inout NodeStatus, withPeers: Bool) -> RoleReport
-    nonisolated func add(to set: inout WorkingSet)
 }
 
 /// What a role reports after a step, in addition to the status.
@@ -62,13 +61,5 @@ extension RoleActor {
 
     nonisolated func report(into status: inout NodeStatus, withPeers: Bool) -> RoleReport {
         onLoop(&status, withPeers) { $0.runner.report(&$0.rules, as: $0.name, into: &$1, withPeers: $2) }
-    }
-
-    nonisolated func add(to set: inout WorkingSet) {
-        set.add(self)
-        onLoop {
-            $0.runner.add(to: &set)
-            $0.rules.add(to: &set)
-        }
     }
 }

@@ -139,13 +139,6 @@ final class RoleRunner<Rules: RoleRules> {
             unawaitedOrder: state.mayApplyLater ? state.applyOrdered : nil, areWritesUnawaited: areWritesUnawaited)
     }
 
-    func add(to set: inout WorkingSet) {
-        set.add(self)
-        set.add(storageOf: effects.list)
-        set.add(storageOf: emptied)
-        withState { $0.add(to: &set) }
-    }
-
     /// Gives up the node's state. Nil if this runner does not hold it.
     func releaseState() -> NodeState? { state.take() }
 

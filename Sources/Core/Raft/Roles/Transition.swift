@@ -49,7 +49,6 @@ protocol RoleRules: Sendable {
     func deadline(_ state: borrowing NodeState) -> Instant?
     /// Adds to the status what only this role knows. With `withPeers`, also the parts that must visit every peer.
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState)
-    func add(to set: inout WorkingSet)
     /// What may wait for the next step. A role that names anything must have a deadline.
     func unawaited(_ state: borrowing NodeState) -> Unawaited
 }
@@ -57,7 +56,6 @@ protocol RoleRules: Sendable {
 extension RoleRules {
     var heldIndex: LogIndex? { nil }
     var uncommittedBytes: Int { 0 }
-    func add(to set: inout WorkingSet) {}
     func unawaited(_ state: borrowing NodeState) -> Unawaited { Unawaited() }
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex? { nil }
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {}

@@ -158,16 +158,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
     nonisolated func abandon() { _ = mailbox.close() }
 
-    nonisolated func add(to set: inout WorkingSet) {
-        set.add(self, gate, failedCommand)
-        onLoop {
-            set.add($0.sessions)
-            set.add(storageOf: $0.runs)
-            set.add(storageOf: $0.incoming)
-        }
-        mailbox.add(to: &set)
-    }
-
     // MARK: For the parts
 
     var lastOrdered: LogIndex { runs.last?.through ?? lastApplied }

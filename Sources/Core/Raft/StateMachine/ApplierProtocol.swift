@@ -8,7 +8,6 @@ protocol ApplierProtocol: AnyObject, Sendable {
     /// Nil if the state machine runs on the node's loop.
     var delay: ApplyDelay? { get }
     var commitWaiters: CommitWaiters { get }
-    func add(to set: inout WorkingSet)
     var forwardedWrites: any ForwardedWritesProtocol { get }
     /// Whether the state machine can make and restore snapshots.
     var makesSnapshots: Bool { get }

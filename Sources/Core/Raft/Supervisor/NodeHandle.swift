@@ -129,8 +129,6 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
     }
 
-    func add(to set: inout WorkingSet) { set.add(self, published) }
-
     // MARK: Watching
 
     /// Reports the current status to `watcher`, and then each change, until the watcher or the node ends.

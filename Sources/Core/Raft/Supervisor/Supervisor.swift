@@ -44,7 +44,6 @@ actor Supervisor: Activated {
     /// As in the last ``RoleReport``.
     private var unawaitedOrder: LogIndex?
     private var areWritesUnawaited = false
-    private var stepCount: UInt8 = 0
     private var hasBegun = false
     /// Whether a caller is waiting for a node that has not been started.
     private var isStartAwaited = false
@@ -289,23 +288,6 @@ actor Supervisor: Activated {
         guard let role = currentRole else { return }
         publish(role, now)
         arm()
-        stepCount &+= 1
-        // Not in the few steps of a group that stays idle, and then rarely, because objects seldom move.
-        if stepCount == 32, let share = settings.environment.share { share.workingSet = workingSet(role, share) }
-    }
-
-    private func workingSet(_ role: any RoleActor, _ share: HostShare) -> WorkingSet {
-        var set = WorkingSet()
-        for object in share.companions() + streams.onLoop({ $0.openStreams }) + [writer] { set.add(object) }
-        handle.mailbox.add(to: &set)
-        set.add(storageOf: messages)
-        set.endEntrance()
-        set.add(self, executor)
-        handle.add(to: &set)
-        role.add(to: &set)
-        if loops.apply === loops.loop { applier.add(to: &set) }
-        streams.onLoop { $0.add(to: &set) }
-        return set
     }
 
     private func startRole(_ first: NextRole, _ taken: consuming NodeState) {

@@ -10,14 +10,13 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
     private static let maximumPassCount = 4
 
     private let base: GridLoop
-    private let share: HostShare
     /// Usually only one unit waits, which then needs no memory beside this object.
     private var first: (any Activated)?
     @exclusivity(unchecked) private var waiting = Deque<any Activated>()
     private var count = 0
     private var isPosted = false
 
-    init(_ base: GridLoop, _ share: HostShare) { (self.base, self.share) = (base, share) }
+    init(_ base: GridLoop) { self.base = base }
 
     func post(_ unit: any Activated) {
         if base.isIsolatingCurrentContext() == true { add(unit) } else { base.arrivals.post(unit, to: self) }
@@ -34,20 +33,14 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
 
     /// Lets `deliver` give the replica a message, and runs the replica at once, so that it is loaded into the cache only once.
     /// Call it on the host's loop, outside any replica's work.
-    func run(isAcknowledgement: Bool, after deliver: () -> Void) {
+    func run(after deliver: () -> Void) {
         guard !isPosted else { return deliver() }
-        share.prefetch(isForStep: !isAcknowledgement || share.awaitsAcknowledgements)
         isPosted = true
         deliver()
-        runWaiting()
+        activate()
     }
 
     func activate() {
-        share.prefetch(isForStep: true)
-        runWaiting()
-    }
-
-    private func runWaiting() {
         for _ in 0..<Self.maximumPassCount {
             for _ in 0..<count {
                 let unit = first.take() ?? waiting.popFirst()

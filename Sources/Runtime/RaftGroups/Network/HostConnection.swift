@@ -125,7 +125,7 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
         for (position, message) in messages.enumerated() where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {
                 deliver(
-                    message, nextLink: position + 1 < messages.count ? messages[position + 1].replication?.link : nil)
+                    message, nextLink: position + 1 < messages.count ? messages[position + 1].replicationLink : nil)
                 continue
             }
             unconfirmedBytes -= min(max(count, 0), unconfirmedBytes)
@@ -136,10 +136,10 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
 
     /// Messages that follow each other on one link share a step, and so may the last one with those of the next batch.
     private func deliver(_ message: HostMessage, nextLink: UInt64?) {
-        guard let nextLink, let (id, isAcknowledgement) = message.replication, id != nextLink,
+        guard let nextLink, let id = message.replicationLink, id != nextLink,
             let replica = links[id]?.replica
         else { return connections.received(message, on: self) }
-        replica.run(isAcknowledgement: isAcknowledgement) { connections.received(message, on: self) }
+        replica.run { connections.received(message, on: self) }
     }
 
     func ended(_ reason: String, isBroken: Bool) {
@@ -150,11 +150,11 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
 }
 
 extension HostMessage {
-    /// Nil unless it is an append, a heartbeat, or the reply to one.
-    fileprivate var replication: (link: UInt64, isAcknowledgement: Bool)? {
+    /// The link of an append, a heartbeat, or the reply to one. Nil for other messages.
+    fileprivate var replicationLink: UInt64? {
         switch self {
-        case .request(let link, .append), .request(let link, .heartbeat), .reply(let link, .heartbeat): (link, false)
-        case .reply(let link, .append): (link, true)
+        case .request(let link, .append), .request(let link, .heartbeat): link
+        case .reply(let link, .append), .reply(let link, .heartbeat): link
         default: nil
         }
     }

@@ -40,8 +40,6 @@ final class ReplicaTransport: Transport, @unchecked Sendable {
     }
 
     var linkCount: Int { links.count }
-    /// See ``HostShare/companions``.
-    var parts: [AnyObject] { replica.map { [self, $0] + links.suffix(8) } ?? [] }
     func add(_ link: Link) { links.append(link) }
 
     func forget(_ link: Link) {

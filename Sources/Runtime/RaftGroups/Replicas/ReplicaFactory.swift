@@ -52,10 +52,9 @@ struct ReplicaFactory<Machine: StateMachine>: HostPart {
 
         let snapshots = log.snapshots(of: replica.incarnation)
         let store = ReplicaStore(log, replica.incarnation)
-        let loop = ReplicaLoop(context.loop, share)
+        let loop = ReplicaLoop(context.loop)
         replica.loop = loop
         if !replica.transport.isStopped { replica.transport.replica = loop }
-        share.companions = { [transport = replica.transport] in transport.parts + [store] }
         let loops = context.loops
         let nodeLoops = NodeLoops(
             loop: loop, disk: loops.disk, apply: Machine.execution == .inline ? loop : loops.apply(),

@@ -96,13 +96,6 @@ struct LeaderRules: RoleRules {
 
     var uncommittedBytes: Int { proposals.byteCount }
 
-    func add(to set: inout WorkingSet) {
-        set.add(storageOf: progress)
-        set.add(storageOf: gathered)
-        proposals.add(to: &set)
-        for at in progress.indices { set.add(storageOf: progress[at].inflight) }
-    }
-
     func deadline(_ state: borrowing NodeState) -> Instant? {
         if state.isResting { return nil }
         let next = earliest(

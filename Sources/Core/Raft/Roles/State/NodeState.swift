@@ -535,13 +535,6 @@ extension NodeState {
         return true
     }
 
-    func add(to set: inout WorkingSet) {
-        log.add(to: &set)
-        writes.add(to: &set)
-        membership.add(to: &set)
-        set.add(storageOf: applying)
-    }
-
     mutating func shrinkTail(to footprint: Int) { log.evict(through: durableIndex, maximumFootprint: footprint) }
 
     mutating func noteLogRoom(_ shortage: RaftError?, _ effects: inout Effects) {

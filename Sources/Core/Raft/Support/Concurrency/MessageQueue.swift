@@ -191,11 +191,6 @@ public final class MessageQueue<Message: Sendable>: Sendable {
         }
     }
 
-    func add(to set: inout WorkingSet) {
-        set.add(self, contents)
-        contents.withLock { set.add(storageOf: $0.messages) }
-    }
-
     /// Closes the mailbox, releases the owner, and returns the messages that were still waiting.
     public func close() -> [Message] {
         var last = contents.withLock { contents in

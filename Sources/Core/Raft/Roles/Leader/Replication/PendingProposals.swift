@@ -30,8 +30,6 @@ struct PendingProposals: Sendable {
         return taken
     }
 
-    func add(to set: inout WorkingSet) { set.add(storageOf: waiting) }
-
     /// Adds calls of later entries.
     mutating func append(_ more: PendingProposals) {
         waiting.append(contentsOf: more.waiting)
