@@ -16,7 +16,7 @@ actor Supervisor: Activated {
     private let transport: FallbackTransport
     private let applier: any ApplierProtocol
     private let writer: LogWriter
-    private let streams: ReplicationManager
+    private let streams: StreamSupervisor
     private let votes: VoteRequester
     private let relay: EntryRelay
     private let forwards: Forwarder
@@ -95,7 +95,7 @@ actor Supervisor: Activated {
             loop: loop, disk: loops.disk, store: store, mailbox: mailbox, hooks: settings.environment.hooks,
             share: settings.environment.share)
         let address: @Sendable (NodeID) -> String? = { handle.address(of: $0) }
-        streams = ReplicationManager(
+        streams = StreamSupervisor(
             loop: loop, mailbox: mailbox, transport: transport, reader: reader, settings: settings,
             random: RandomSource(seed: random.next()), address: address)
         votes = VoteRequester(

@@ -489,7 +489,7 @@ package struct DeclaredMutant: Sendable, Hashable {
             from: "ZooKeeper, fuzzy snapshots", in: "Raft/StateMachine/Applier"),
         .init(
             "47.1", "peer-given-up", "A peer that could not be reached for long is not called any more",
-            from: "lost wake-ups", in: "Raft/Replication/ReplicationManager"),
+            from: "lost wake-ups", in: "Raft/Supervisor/StreamSupervisor"),
         .init(
             "47.2", "lost-bytes-stay-in-flight", "What was lost with a stream counts as under way for ever",
             from: "etcd's progress states", in: "Raft/Roles/Leader/Replication/Progress"),

@@ -2,7 +2,7 @@
 final class EffectExecutor: Sendable {
     private let writer: LogWriter
     private let applier: any ApplierProtocol
-    private let streams: ReplicationManager
+    private let streams: StreamSupervisor
     private let votes: VoteRequester
     private let relay: EntryRelay
     private let forwards: Forwarder
@@ -13,7 +13,7 @@ final class EffectExecutor: Sendable {
     private let log: @Sendable (Diagnostic) -> Void
 
     init(
-        writer: LogWriter, applier: any ApplierProtocol, streams: ReplicationManager, votes: VoteRequester,
+        writer: LogWriter, applier: any ApplierProtocol, streams: StreamSupervisor, votes: VoteRequester,
         relay: EntryRelay, forwards: Forwarder, handle: NodeHandle, snapshots: SnapshotTransfers,
         tracer: (any NodeTracer)?, loop: any Loop,
         log: @escaping @Sendable (Diagnostic) -> Void

@@ -3,26 +3,26 @@ import Testing
 
 @testable import Raft
 
-@Suite("The replication manager")
-struct ReplicationManagerTests {
+@Suite("The supervisor of streams")
+struct StreamSupervisorTests {
     final class Stage {
         let loop = ManualLoop()
         let transport = StageTransport()
         let mailbox: MessageQueue<Message>
         let store = WatchedStore()
-        let manager: ReplicationManager
+        let supervisor: StreamSupervisor
         let moved = Locked<[NodeID]>([])
 
         init() {
             mailbox = MessageQueue(loop: loop)
-            manager = ReplicationManager(
+            supervisor = StreamSupervisor(
                 loop: loop, mailbox: mailbox, transport: transport, reader: LogReader(store: store, loop: loop),
                 settings: Configuration(id: 1), random: RandomSource(seed: 1),
                 address: { [moved] id in moved.withLock { $0.contains(id) } ? "moved-\(id)" : "node-\(id)" })
         }
 
         func keep(_ peers: [NodeID]) {
-            manager.assumeIsolated { $0.setStreams(to: peers) }
+            supervisor.assumeIsolated { $0.setStreams(to: peers) }
             loop.run()
         }
         /// The stream messages sent to the node since the last call.
@@ -39,7 +39,7 @@ struct ReplicationManagerTests {
         }
         func heartbeat(_ peer: NodeID, _ id: StreamID) {
             let request = HeartbeatRequest(term: 1, leader: 1, stream: id, round: 0, commit: 0, leaderCommit: 0)
-            manager.assumeIsolated { $0.send(.heartbeat(request), to: peer, on: id) }
+            supervisor.assumeIsolated { $0.send(.heartbeat(request), to: peer, on: id) }
         }
     }
 
@@ -106,7 +106,7 @@ struct ReplicationManagerTests {
         func append(_ previous: LogID, _ entries: [EntryBatch], readThrough: LogIndex?) {
             let request = AppendRequest(
                 term: 1, leader: 1, stream: id, previous: previous, leaderCommit: 0, entries: entries)
-            stage.manager.assumeIsolated {
+            stage.supervisor.assumeIsolated {
                 $0.append(OutgoingAppend(request: request, readThrough: readThrough), to: 2, on: id)
             }
         }
@@ -128,7 +128,7 @@ struct ReplicationManagerTests {
         let id = stage.told()[0].id
         let request = AppendRequest(
             term: 1, leader: 1, stream: id, previous: .zero, leaderCommit: 0, entries: [])
-        stage.manager.assumeIsolated { $0.append(OutgoingAppend(request: request, readThrough: 9), to: 2, on: id) }
+        stage.supervisor.assumeIsolated { $0.append(OutgoingAppend(request: request, readThrough: 9), to: 2, on: id) }
         stage.loop.run()
         #expect(stage.transport.takeSent(to: 2).isEmpty)
         #expect(stage.told().map(\.isStart) == [false])
