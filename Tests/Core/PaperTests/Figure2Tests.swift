@@ -57,7 +57,7 @@ struct Figure2Tests {
             let node = Voter(FollowerRules(), term: 1, log: [1, 1, 1])
             #expect(node.state.commitIndex == 0 && node.state.lastApplied == 0)
             node.take(append(1, after: LogID(3, 1), commit: 2))
-            node.take(.applied(through: 2))
+            node.take(.local(.applied(through: 2)))
             #expect(node.state.commitIndex == 2 && node.state.lastApplied == 2)
             node.take(append(1, after: LogID(3, 1), commit: 1))
             #expect(node.state.commitIndex == 2 && node.state.lastApplied == 2)
@@ -209,7 +209,7 @@ struct Figure2Tests {
             let node = Voter(FollowerRules(), term: 1)
             node.begin()
             node.state.now = node.rules.deadline(node.state)!
-            node.take(.tick)
+            node.take(.local(.tick))
             #expect(node.transition == .become(.candidate(isTransfer: false)))
         }
 
@@ -253,7 +253,7 @@ struct Figure2Tests {
             #expect(node.written == [HardState(currentTerm: 2, votedFor: 1)])
             #expect(node.questions.isEmpty, "no vote is requested before the own vote is durable")
             guard case .write(_, let id, _)? = node.effects.last else { return #expect(Bool(false), "nothing written") }
-            node.take(.durable(id))
+            node.take(.local(.durable(id)))
             let question = try #require(node.questions.first)
             #expect(question.to == [2, 3])
             #expect(question.request.term == 2 && question.request.candidate == 1)
@@ -264,7 +264,7 @@ struct Figure2Tests {
         func voting(of count: UInt64) -> Voter<CandidateRules> {
             let node = elected(of: count)
             guard case .write(_, let id, _)? = node.effects.last else { return node }
-            node.take(.durable(id))
+            node.take(.local(.durable(id)))
             return node
         }
 
@@ -288,7 +288,7 @@ struct Figure2Tests {
         func timeout() {
             let node = voting(of: 3)
             node.state.now = node.rules.deadline(node.state)!
-            node.take(.tick)
+            node.take(.local(.tick))
             #expect(node.transition == .stay)
             #expect(node.questions.first?.request.term == 3)
         }
@@ -301,26 +301,26 @@ struct Figure2Tests {
             let node = Voter(LeaderRules(), term: 3, vote: 1, log: [1, 2])
             node.begin()
             node.sync()
-            node.take(.streamStarted(2, stream))
-            node.take(.streamStarted(3, stream))
+            node.take(.local(.streamStarted(2, stream)))
+            node.take(.local(.streamStarted(3, stream)))
             node.take(accepted(3, through: 3), from: 2)
             return node
         }
 
         func propose(_ node: Voter<LeaderRules>) {
-            node.take(.propose(Proposal(payload: [1], call: PendingCall())))
+            node.take(.client(.propose(Proposal(payload: [1], call: PendingCall()))))
         }
 
         @Test("A new leader sends heartbeats at once, and repeats them when idle to prevent election timeouts")
         func heartbeats() {
             let node = Voter(LeaderRules(), term: 3, vote: 1)
             node.begin()
-            node.take(.streamStarted(2, stream), .streamStarted(3, stream))
+            node.take(.local(.streamStarted(2, stream)), .local(.streamStarted(3, stream)))
             #expect(node.heartbeats == [2, 3])
             let next = node.rules.deadline(node.state)!
             #expect(next - node.state.now < node.state.settings.electionTimeout.lowerBound / 2)
             node.state.now = next
-            node.take(.tick)
+            node.take(.local(.tick))
             #expect(node.heartbeats == [2, 3])
         }
 

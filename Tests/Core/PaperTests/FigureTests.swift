@@ -21,7 +21,7 @@ struct FigureTests {
         let leader = Voter(LeaderRules(), term: 8, vote: 1, log: Self.leaderLog)
         let follower = Voter(FollowerRules(), term: 8, log: log)
         leader.begin()
-        leader.take(.streamStarted(2, stream))
+        leader.take(.local(.streamStarted(2, stream)))
         var questionCount = 0
         while let sent = leader.appends.first {
             questionCount += 1
@@ -56,7 +56,7 @@ struct FigureTests {
         let s1 = Voter(LeaderRules(), term: 4, vote: 1, log: [1, 2], commit: 1, of: 5)
         s1.begin()
         s1.sync()
-        s1.take(.streamStarted(2, stream), .streamStarted(3, stream))
+        s1.take(.local(.streamStarted(2, stream)), .local(.streamStarted(3, stream)))
         s1.take(accepted(4, through: 2), from: 2)
         s1.take(accepted(4, through: 2), from: 3)
         #expect(s1.state.commitIndex == 1)
@@ -76,7 +76,7 @@ struct FigureTests {
         let s1 = Voter(LeaderRules(), term: 4, vote: 1, log: [1, 2], commit: 1, of: 5)
         s1.begin()
         s1.sync()
-        s1.take(.streamStarted(2, stream), .streamStarted(3, stream))
+        s1.take(.local(.streamStarted(2, stream)), .local(.streamStarted(3, stream)))
         s1.take(accepted(4, through: 3), from: 2)
         #expect(s1.state.commitIndex == 1)
         s1.take(accepted(4, through: 3), from: 3)

@@ -39,8 +39,8 @@ final class Voter<Rules: RoleRules> {
             return transition
         }
     }
-    func take(_ request: PeerRequest) { take(.request(request, reply: Path())) }
-    func take(_ reply: PeerReply, from: NodeID) { take(.reply(reply, from: from)) }
+    func take(_ request: PeerRequest) { take(.peer(.request(request, reply: Path()))) }
+    func take(_ reply: PeerReply, from: NodeID) { take(.peer(.reply(reply, from: from))) }
 
     private func step(_ body: (inout Rules, inout NodeState, inout Effects) -> Transition) {
         var gathered = Effects()

@@ -187,7 +187,7 @@ struct RaftNodeGroupsTests {
         try await CallerPlace.otherExecutor.start {}.value
         let messages = node.mailbox.close()
         #expect(messages.map(\.callCount) == (BothPaths.usesFastPath ? [256, 256, 88] : tasks.map { _ in 1 }))
-        for case .propose(let proposal) in messages { proposal.call.fail(RaftError(.stopped, "ended")) }
+        for case .client(.propose(let proposal)) in messages { proposal.call.fail(RaftError(.stopped, "ended")) }
         for task in tasks { await #expect(throws: RaftError.self) { try await task.value } }
     }
 

@@ -126,7 +126,7 @@ actor LogWriter: Activated {
             if isBlocked { hooks?.reached(.logRoomAgain) }
             isBlocked = false
             if !isClosed { for held in done.replies { held.path.send(held.reply) } }
-            if let id = done.id { mailbox.post(.durable(id), wakes: share?.unawaited.writes != true) }
+            if let id = done.id { mailbox.post(.local(.durable(id)), wakes: share?.unawaited.writes != true) }
             if isCurrent(done.shortage) { note(done.shortage) }
             begin()
         case .failure(let error) where error.code == .outOfSpace:
@@ -151,7 +151,7 @@ actor LogWriter: Activated {
         operations = []
         replies = []
         newest = nil
-        mailbox.post(.writeFailed(error))
+        mailbox.post(.local(.writeFailed(error)))
     }
 
     /// Whether the store's word after a successful write can be trusted. A store looks for room when it is written to, so
@@ -171,7 +171,7 @@ actor LogWriter: Activated {
 
     /// Tells the node when a shortage begins or ends. During a shortage, schedules another attempt.
     private func note(_ now: RaftError?) {
-        if (now == nil) != (shortage == nil) { mailbox.post(.logRoom(now)) }
+        if (now == nil) != (shortage == nil) { mailbox.post(.local(.logRoom(now))) }
         shortage = now
         guard now != nil, !isAskingAgain else { return }
         isAskingAgain = true

@@ -22,11 +22,11 @@ extension RaftNode {
             call.trace = part.trace
             var proposal = part.proposal(of: commands, term: options.term, call: call)
             proposal.forward = forward(call, options)
-            return Message.propose(proposal)
+            return Message.client(.propose(proposal))
         }
         let (count, rest) = mailbox.offer(all: messages) { $0.callCount }
-        for case .propose(let proposal) in messages[..<count] { setDeadline(proposal.call, options) }
-        for case .propose(let proposal) in messages[count...] { proposal.call.fail(error(for: rest)) }
+        for case .client(.propose(let proposal)) in messages[..<count] { setDeadline(proposal.call, options) }
+        for case .client(.propose(let proposal)) in messages[count...] { proposal.call.fail(error(for: rest)) }
     }
 
     private func layOut(

@@ -242,7 +242,7 @@ extension RaftNode {
                 request: request, isBlocking: isBlocking, ifUnchangedSince: seen, isForced: isForced,
                 timeout: timeout?.bounded,
                 call: call)
-            node.offer(.changeMembership(order), call)
+            node.offer(.admin(.changeMembership(order)), call)
         }
     }
 }

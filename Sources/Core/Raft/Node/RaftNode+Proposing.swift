@@ -123,7 +123,7 @@ extension RaftNode {
         let proposal = Proposal(
             kind: options.entryKind, payload: payload, term: options.term, call: call,
             forward: options.isForwarded ? forward(call, options) : nil)
-        offer(.propose(proposal), call)
+        offer(.client(.propose(proposal)), call)
         if options.timeout != nil { setDeadline(call, options) }
     }
 

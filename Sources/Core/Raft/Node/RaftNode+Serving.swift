@@ -39,18 +39,18 @@ extension RaftNode {
     ///
     /// - Parameter reason: Returns the error with which it stops. Called on any thread, perhaps more than once.
     package func stopsForSuccessor(_ reason: @escaping @Sendable (NodeID) -> RaftError) {
-        handle.successors.set { [mailbox] peer in mailbox.post(.applyFailed(reason(peer))) }
+        handle.successors.set { [mailbox] peer in mailbox.post(.local(.applyFailed(reason(peer)))) }
     }
 
     /// See ``PeerHooks/takesBack``.
     package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { handle.takesBack(peer, token: token) }
 
     /// Begins an election at once, if the cluster has never had one.
-    package func campaignFirst() { mailbox.post(.campaign) }
+    package func campaignFirst() { mailbox.post(.local(.campaign)) }
 
     /// Makes the node build a snapshot in place of one that cannot be read.
     package func replaceSnapshot(_ id: SnapshotID, because error: RaftError) {
-        mailbox.post(.snapshotUnreadable(id, error))
+        mailbox.post(.local(.snapshotUnreadable(id, error)))
     }
 
     /// Calls `body` once the node has stopped.

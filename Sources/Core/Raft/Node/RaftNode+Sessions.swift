@@ -119,7 +119,7 @@ extension RaftNode {
         let proposal = Proposal(
             kind: .session, payload: order.encoded, call: call,
             forward: forwarding.forward(call, deadline: timeout.map { loop.now + $0.bounded }))
-        offer(.propose(proposal), call)
+        offer(.client(.propose(proposal)), call)
         deadlines.add(call, within: timeout, "there was no result", outcome: .unknown)
         return call
     }

@@ -6,7 +6,7 @@ extension RaftNode {
     /// - Throws: ``RaftError/Code/deadlineExceeded``; ``RaftError/Code/cancelled``; and as ``triggerSnapshot()``.
     @discardableResult
     public func triggerSnapshot(timeout: Duration) async throws(RaftError) -> SnapshotManifest {
-        try await waiting(timeout, { PendingSnapshot($0) }, { .triggerSnapshot($0) })
+        try await waiting(timeout, { PendingSnapshot($0) }, { .admin(.triggerSnapshot($0)) })
     }
 
     /// As ``pushSnapshot(to:)``, with a timeout.
@@ -14,7 +14,7 @@ extension RaftNode {
     /// - Throws: ``RaftError/Code/deadlineExceeded``; and as ``pushSnapshot(to:)``.
     @discardableResult
     public func pushSnapshot(to peer: NodeID? = nil, timeout: Duration) async throws(RaftError) -> SnapshotManifest {
-        try await waiting(timeout, { PendingSnapshot($0) }, { .pushSnapshot(to: peer, $0) })
+        try await waiting(timeout, { PendingSnapshot($0) }, { .admin(.pushSnapshot(to: peer, $0)) })
     }
 
     /// As ``initialize(_:)``, with a timeout.
@@ -22,7 +22,7 @@ extension RaftNode {
     /// - Throws: ``RaftError/Code/deadlineExceeded`` with an unknown outcome; ``RaftError/Code/cancelled``; and as
     ///   ``initialize(_:)``.
     public func initialize(_ configuration: ClusterConfiguration, timeout: Duration) async throws(RaftError) {
-        try await waiting(timeout, { PendingCompletion($0) }, { .initialize(configuration, $0) })
+        try await waiting(timeout, { PendingCompletion($0) }, { .admin(.initialize(configuration, $0)) })
     }
 
     private func waiting<Value: Sendable, Call: PendingCall>(

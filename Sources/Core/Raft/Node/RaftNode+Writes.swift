@@ -26,7 +26,7 @@ extension RaftNode {
         let slot = PendingCallSlot()
         return try await waiting(slot) { done in
             let call = PendingBarrier(done)
-            self.offer(.propose(Proposal(kind: .blank, payload: [], call: call)), call)
+            self.offer(.client(.propose(Proposal(kind: .blank, payload: [], call: call))), call)
             self.deadlines.add(call, within: timeout, "there was no result")
             slot.set(call)
         }
@@ -62,7 +62,7 @@ extension RaftNode {
             call.fail(RaftError(.invalidConfiguration, "copies in \(zones) zones were asked for; ask for at least 1"))
             return call
         }
-        offer(.awaitCopies(zones, call), call)
+        offer(.client(.awaitCopies(zones, call)), call)
         deadlines.add(call, within: timeout, "there are not enough copies yet")
         return call
     }

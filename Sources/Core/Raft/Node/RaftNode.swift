@@ -105,7 +105,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         }
     }
 
-    deinit { mailbox.post(.stop(nil)) }
+    deinit { mailbox.post(.admin(.stop(nil))) }
 
     /// Runs tasks on the node's own loop. Use it for tasks that call this node very often: no other thread has to wake
     /// up to deliver an answer. These tasks must never block or compute for long.
@@ -196,7 +196,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         if consistency == .local {
             applier.serve([call], at: .zero)
         } else {
-            offer(.read(call, consistency), call)
+            offer(.client(.read(call, consistency)), call)
         }
         deadlines.add(call, within: timeout, "the read was not served")
     }
@@ -237,7 +237,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     public func initialize(_ configuration: ClusterConfiguration) async throws(RaftError) {
         try await waiting { done in
             let call = PendingCompletion(done)
-            self.offer(.initialize(configuration, call), call)
+            self.offer(.admin(.initialize(configuration, call)), call)
         }
     }
 
@@ -253,7 +253,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``triggerSnapshot()``, with a completion handler.
     public func triggerSnapshot(completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
         let call = PendingSnapshot(completion)
-        offer(.triggerSnapshot(call), call)
+        offer(.admin(.triggerSnapshot(call)), call)
     }
 
     /// Sends a snapshot of everything the leader has applied to `peer`, or to every other member. Returns once each of
@@ -266,7 +266,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         let slot = PendingCallSlot()
         return try await waiting(slot) { done in
             let call = PendingSnapshot(done)
-            self.offer(.pushSnapshot(to: peer, call), call)
+            self.offer(.admin(.pushSnapshot(to: peer, call)), call)
             slot.set(call)
         }
     }
@@ -276,7 +276,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         to peer: NodeID? = nil, completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void
     ) {
         let call = PendingSnapshot(completion)
-        offer(.pushSnapshot(to: peer, call), call)
+        offer(.admin(.pushSnapshot(to: peer, call)), call)
     }
 
     /// Stops the node. A leader first hands leadership over, if that succeeds within an election timeout. Then every
@@ -291,7 +291,9 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``stop()``, with a completion handler.
     public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
-        afterLastSnapshot { [mailbox, supervisor] in if !mailbox.post(.stop(call)) { supervisor.succeedAtEnd(call) } }
+        afterLastSnapshot { [mailbox, supervisor] in
+            if !mailbox.post(.admin(.stop(call))) { supervisor.succeedAtEnd(call) }
+        }
     }
 
     /// The current leader, the members' leadership preferences, and leadership transfer.
@@ -333,7 +335,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             to target: NodeID? = nil, completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
         ) {
             let call = PendingCompletion(completion)
-            node.offer(.transfer(to: target, call), call)
+            node.offer(.admin(.transfer(to: target, call)), call)
         }
 
         /// Sets whether a member is preferred as leader, may lead, or should never lead. Returns once the setting is

@@ -14,6 +14,6 @@ package protocol RepairableNode: Sendable {
 extension RaftNode: RepairableNode {
     package var makesSnapshots: Bool { Machine.makesSnapshots }
 
-    package func purgeDamagedLog(through index: LogIndex) { mailbox.post(.logUnreadable(through: index)) }
-    package func stop(forDamage damage: RaftError) { mailbox.post(.writeFailed(damage)) }
+    package func purgeDamagedLog(through index: LogIndex) { mailbox.post(.local(.logUnreadable(through: index))) }
+    package func stop(forDamage damage: RaftError) { mailbox.post(.local(.writeFailed(damage))) }
 }

@@ -143,10 +143,10 @@ actor ReplicationStream: PatientLinkObserver {
     }
     nonisolated func linkReceived(_ reply: PeerReply) {
         let wakes = share?.unawaited.contains(reply) != true
-        mailbox.post(.reply(reply, from: peer), wakes: wakes)
+        mailbox.post(.peer(.reply(reply, from: peer)), wakes: wakes)
     }
     nonisolated func linkClosed(_ reason: LinkFailure) {
-        if reason.isRemoval { mailbox.post(.removed(by: peer)) }
+        if reason.isRemoval { mailbox.post(.peer(.removed(by: peer))) }
         loop.post(Block { [self] in onLoop { $0.fail(reason.reason) } })
     }
 }

@@ -4,6 +4,17 @@ enum Housekeeping {
     /// Returns nil if the role must handle the message itself.
     static func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition? {
         switch message {
+        case .client(let request): serve(request, &state, &effects)
+        case .admin(let request): administer(request, &state, &effects)
+        case .peer(let event): receive(event, &state, &effects)
+        case .local(let event): note(event, &state, &effects)
+        }
+    }
+
+    private static func serve(
+        _ request: Message.ClientRequest, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition? {
+        switch request {
         case .propose(let proposal):
             forward(proposal, state, &effects)
         case .read(let call, .local):
@@ -16,16 +27,63 @@ enum Housekeeping {
             }
             state.settings.reached(.staleReadServed)
             effects.add(.serveReads([call], at: index))
-        case .request(.readIndex(let request), let path):
-            state.refuse(request, path, &effects)
+        case .read:
+            return nil
+        case .awaitCopies(_, let call):
+            effects.add(.fail([call], state.notLeader()))
+        }
+        return .stay
+    }
+
+    private static func administer(
+        _ request: Message.AdminRequest, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition? {
+        switch request {
+        case .initialize:
+            return nil
         case .transfer(_, let call):
             effects.add(.fail([call], state.notLeader()))
         case .changeMembership(let order):
             effects.add(.fail([order.call], state.notLeader()))
-        case .awaitCopies(_, let call):
+        case .pushSnapshot(_, let call):
             effects.add(.fail([call], state.notLeader()))
+        case .triggerSnapshot(let call):
+            Snapshotting.trigger(call, &state, &effects)
+        case .stop(let call):
+            state.isStopping = true
+            if let call { state.stopRequests.append(call) }
+            return .become(.stopped(nil))
+        }
+        return .stay
+    }
+
+    private static func receive(
+        _ event: Message.PeerEvent, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition? {
+        switch event {
+        case .request(.readIndex(let request), let path):
+            state.refuse(request, path, &effects)
+        case .request, .reply(.readIndex, _), .found:
+            return nil
+        case .reply:
+            break  // From an earlier time as leader or candidate.
+        case .connectionBroke(let peer):
+            if peer == state.leader { state.endRest() }
+            return nil
+        case .unreachable(let member, let address, let reason):
+            state.unreachable.note(member, at: address, reason)
+        case .foundElsewhere, .rejoining, .rejoinQuestion:
+            break  // The leader changes the configuration.
         case .removed(let member):
             noteRemoval(by: member, &state, &effects)
+        }
+        return .stay
+    }
+
+    private static func note(
+        _ event: Message.LocalEvent, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition? {
+        switch event {
         case .durable(let id):
             if state.finishWrites(through: id, &effects) { state.orderApply(&effects) }
         case .applied(let index):
@@ -44,26 +102,11 @@ enum Housekeeping {
             state.hasCommitWaiters = arePresent
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
-        case .stop(let call):
-            state.isStopping = true
-            if let call { state.stopRequests.append(call) }
-            return .become(.stopped(nil))
-        case .unreachable(let member, let address, let reason):
-            state.unreachable.note(member, at: address, reason)
-        case .foundElsewhere, .rejoining, .rejoinQuestion:
-            break  // The leader changes the configuration.
-        case .reply(.readIndex, _), .read:
-            return nil
-        case .reply, .streamStarted, .streamEnded, .appendRead:
-            break  // From an earlier time as leader or candidate.
-        case .pushSnapshot(_, let call):
-            effects.add(.fail([call], state.notLeader()))
-        case .triggerSnapshot, .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
-            _ = Snapshotting.handle(message, &state, &effects)
-        case .connectionBroke(let peer):
-            if peer == state.leader { state.endRest() }
-            return nil
-        case .request, .initialize, .campaign, .found, .tick, .overslept, .snapshotPiece:
+        case .streamStarted, .streamEnded, .appendRead:
+            break  // From an earlier time as leader.
+        case .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
+            Snapshotting.handle(event, &state, &effects)
+        case .campaign, .tick, .overslept, .snapshotPiece:
             return nil
         }
         return .stay

@@ -1,15 +1,17 @@
 /// Decides when to build a snapshot and how much of the log to purge. The same in every role.
 enum Snapshotting {
-    /// Returns false if the message does not concern snapshots.
-    static func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Bool {
-        switch message {
-        case .triggerSnapshot(let call):
-            if state.snapshots.isEnabled {
-                state.snapshots.request(call, through: state.applyOrdered)
-            } else {
-                effects.add(
-                    .fail([call], unable("its state machine does not support them, or it has no snapshot store")))
-            }
+    /// Requests a snapshot of everything that is committed so far.
+    static func trigger(_ call: PendingSnapshot, _ state: inout NodeState, _ effects: inout Effects) {
+        if state.snapshots.isEnabled {
+            state.snapshots.request(call, through: state.applyOrdered)
+        } else {
+            effects.add(.fail([call], unable("its state machine does not support them, or it has no snapshot store")))
+        }
+    }
+
+    /// Ignores events that do not concern snapshots.
+    static func handle(_ event: Message.LocalEvent, _ state: inout NodeState, _ effects: inout Effects) {
+        switch event {
         case .snapshotBuilt(let manifest):
             let callers = state.snapshots.end(manifest.id)
             state.snapshots.succeeded()
@@ -39,9 +41,8 @@ enum Snapshotting {
             effects.info("the state machine continues from \(manifest)")
             if state.repair == .installing(manifest.id) { state.endRepair(&effects) }
         default:
-            return false
+            break
         }
-        return true
     }
 
     private static func unable(_ reason: String) -> RaftError {

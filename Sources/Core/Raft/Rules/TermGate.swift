@@ -33,22 +33,22 @@ enum TermGate {
         _ effects: inout Effects
     ) -> Transition? {
         switch message {
-        case .request(let request, _) where !isBelievable(request.term, state):
+        case .peer(.request(let request, _)) where !isBelievable(request.term, state):
             effects.alarm(
                 "request of node \(request.sender) ignored: its term \(request.term) is too far above this node's, \(state.currentTerm); check that node's data directory and certificate"
             )
             return .stay
-        case .reply(let reply, let from) where !isBelievable(reply.term, state):
+        case .peer(.reply(let reply, let from)) where !isBelievable(reply.term, state):
             effects.alarm(
                 "reply of node \(from) ignored: its term \(reply.term) is too far above this node's, \(state.currentTerm); check that node's data directory and certificate"
             )
             return .stay
-        case .request(.vote(let request), let path):
+        case .peer(.request(.vote(let request), let path)):
             if request.isTransfer, isWitness(request.candidate, state), hearsLeader(state) { return .stay }
             return checkVote(request, path, isPassive: isPassive, hearsLeader: hearsLeader(state), &state, &effects)
-        case .request(.timeoutNow, _), .request(.readIndex, _):
+        case .peer(.request(.timeoutNow, _)), .peer(.request(.readIndex, _)):
             return nil
-        case .request(let request, let path):
+        case .peer(.request(let request, let path)):
             if request.term < state.currentTerm {
                 if let refusal = refusal(of: request, in: state.currentTerm) {
                     state.answer(path, refusal, &effects)
@@ -60,7 +60,7 @@ enum TermGate {
                 return .stay
             }
             return adopt(request.term, isPassive: isPassive, &state, &effects)
-        case .reply(let reply, _):
+        case .peer(.reply(let reply, _)):
             if case .vote(let vote) = reply { state.pace.noteAnswer(in: vote.round) }
             guard let (term, isRejection) = termOf(reply) else { return nil }
             if term < state.currentTerm { return .stay }

@@ -44,11 +44,11 @@ final class SnapshotBuilder: Sendable {
     func build(_ id: SnapshotID, of source: Source, _ node: MessageQueue<Message>) {
         enqueue { [self] number in
             do {
-                node.post(.snapshotBuilt(try write(number, id, source) { try store.begin(.own) }))
+                node.post(.local(.snapshotBuilt(try write(number, id, source) { try store.begin(.own) })))
             } catch is Aborted {
-                node.post(.snapshotFailed(id, .snapshotAborted))
+                node.post(.local(.snapshotFailed(id, .snapshotAborted)))
             } catch {
-                node.post(.snapshotFailed(id, RaftError(error, or: .snapshotFailed)))
+                node.post(.local(.snapshotFailed(id, RaftError(error, or: .snapshotFailed))))
             }
         }
     }

@@ -246,7 +246,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
 
     private func reportApplied() {
-        if let delay { delay.report(applied: lastApplied) } else { node.post(.applied(through: lastApplied)) }
+        if let delay { delay.report(applied: lastApplied) } else { node.post(.local(.applied(through: lastApplied))) }
     }
 
     private func begin(_ start: ApplierStart, _ done: (Result<LogID?, RaftError>) -> Void) {
@@ -276,15 +276,14 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         guard let builder, failure == nil, isOpen, !isClosed, !isInstalling, trapped.lastPassed <= lastApplied,
             let configuration
         else {
-            node.post(.snapshotFailed(id, .snapshotUntimely))
+            node.post(.local(.snapshotFailed(id, .snapshotUntimely)))
             return
         }
         do {
             builder.build(id, of: try snapshotSource(configuration.configuration, configuration.id), node)
         } catch {
-            node.post(
-                .snapshotFailed(
-                    id, RaftError(.snapshotFailed, "the state machine could not take a view of its state: \(error)")))
+            let failure = RaftError(.snapshotFailed, "the state machine could not take a view of its state: \(error)")
+            node.post(.local(.snapshotFailed(id, failure)))
         }
     }
 
@@ -361,7 +360,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         digester.stateWasReplaced(by: repair, in: self)
         settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
         replayChecker?.markState(isReplaced: true, in: self)
-        node.post(.snapshotInstalled(manifest))
+        node.post(.local(.snapshotInstalled(manifest)))
         if let repair { digester.finish(repair, in: self) }
     }
 
@@ -545,7 +544,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 for call in calls { call.fail(RaftError(.stopped, "the node has stopped")) }
             } else if !isOpen {
                 // The node holds these reads until it has started, and fails them if it never does.
-                for call in calls where !node.post(.read(call, .local)) {
+                for call in calls where !node.post(.client(.read(call, .local))) {
                     call.fail(RaftError(.stopped, "the node has stopped"))
                 }
             } else if index <= lastApplied {
@@ -576,7 +575,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         failure = error
         for run in runs { failCallers(of: run) }
         runs.removeAll()
-        node.post(.applyFailed(error))
+        node.post(.local(.applyFailed(error)))
     }
 
     private func end(_ done: @Sendable (RaftError?) -> Void) {
@@ -609,7 +608,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             switch message {
             case .apply(let run): failCallers(of: run)
             case .serve(let calls, _): for call in calls { call.fail(stopped) }
-            case .build(let id): node.post(.snapshotFailed(id, stopped))
+            case .build(let id): node.post(.local(.snapshotFailed(id, stopped)))
             case .readSessions(let done): done(SessionTable())
             case .open(_, let done): done(.failure(stopped))
             case .close(let done): done(nil)
@@ -730,7 +729,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private func awaitRoom(for subject: String, _ error: RaftError, _ pause: Duration, then message: ApplierMessage) {
         if shortage == nil {
             shortage = RaftError(.outOfSpace, "\(subject) waits for room to be applied: \(error.message)")
-            node.post(.stateRoom(.shortage(shortage)))
+            node.post(.local(.stateRoom(.shortage(shortage))))
         }
         loop.after(pause, Block { [mailbox] in mailbox.post(message) })
     }
@@ -738,7 +737,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private func endShortage() {
         shortage = nil
         isPaused = false
-        node.post(.stateRoom(.shortage(nil)))
+        node.post(.local(.stateRoom(.shortage(nil))))
     }
 
     // MARK: Skipping

@@ -27,7 +27,7 @@ final class ApplyDelay: Activated {
     }
 
     func order(_ run: CommittedRun) { post(.apply(run), to: applier) }
-    func report(applied index: LogIndex) { post(.applied(through: index), to: node) }
+    func report(applied index: LogIndex) { post(.local(.applied(through: index)), to: node) }
 
     private func post<Content>(_ message: consuming Content, to mailbox: MessageQueue<Content>) {
         let isCollecting = rules.withLock { $0.isCollecting }

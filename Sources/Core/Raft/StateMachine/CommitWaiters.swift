@@ -37,7 +37,7 @@ package final class CommitWaiters: Sendable {
             change(&rules)
             guard rules.hasWaiters != hadWaiters else { return }
             // The message is posted under the lock, so that the node gets the changes in order.
-            node.post(.commitWaiters(arePresent: rules.hasWaiters), wakes: rules.hasWaiters)
+            node.post(.local(.commitWaiters(arePresent: rules.hasWaiters)), wakes: rules.hasWaiters)
         }
     }
 }

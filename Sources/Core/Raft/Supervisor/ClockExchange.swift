@@ -28,13 +28,13 @@ package final class ClockExchange: Sendable {
     func prepare(_ messages: inout [Message], _ state: inout NodeState, isLeader: Bool) {
         for at in messages.indices {
             switch messages[at] {
-            case .request(let request, let path):
+            case .peer(.request(let request, let path)):
                 switch request {
-                case .vote, .heartbeat: messages[at] = .request(request, reply: Path(path, read))
+                case .vote, .heartbeat: messages[at] = .peer(.request(request, reply: Path(path, read)))
                 default: break
                 }
-            case .reply(.vote(let reply), let member): heard(reply.wallClock, from: member)
-            case .reply(.heartbeat(let reply), let member): heard(reply.wallClock, from: member)
+            case .peer(.reply(.vote(let reply), let member)): heard(reply.wallClock, from: member)
+            case .peer(.reply(.heartbeat(let reply), let member)): heard(reply.wallClock, from: member)
             default: break
             }
         }
@@ -49,16 +49,17 @@ package final class ClockExchange: Sendable {
     }
 
     private func stamp(_ message: inout Message) {
-        guard case .propose(var proposal) = message, proposal.kind == .command || proposal.kind == .sessionCommand
+        guard case .client(.propose(var proposal)) = message,
+            proposal.kind == .command || proposal.kind == .sessionCommand
         else { return }
         // Leaves `proposal` as the only owner of the payload, which would otherwise be copied.
-        message = .tick
+        message = .local(.tick)
         let headerSize = proposal.kind == .command ? 0 : SessionRequest.headerSize
         for position in 0..<(proposal.ends?.count ?? 1) {
             let command = proposal.range(at: position).dropFirst(headerSize)
             clock?.stamp(&proposal.payload, at: command)
         }
-        message = .propose(proposal)
+        message = .client(.propose(proposal))
     }
 
     /// Reads the clock when the answer leaves, which may be after a write to disk.

@@ -255,7 +255,7 @@ final class NodeHandle: PeerReceiver, Sendable {
         if hello.isRejoining, member.incarnation != hello.incarnation,
             member.incarnation != nil || configuration.isVoter(hello.node)
         {
-            _ = mailbox.offer(.rejoining(hello.node, hello.incarnation), headroom: Self.peerHeadroom)
+            _ = mailbox.offer(.peer(.rejoining(hello.node, hello.incarnation)), headroom: Self.peerHeadroom)
             guard hello.configuration > mine.configuration else {
                 return .refused("node \(hello.node) has set its data aside, and its old incarnation is not removed yet")
             }
@@ -362,7 +362,7 @@ final class NodeHandle: PeerReceiver, Sendable {
     }
 
     func connectionBroke(from peer: NodeID) {
-        _ = mailbox.offer(.connectionBroke(from: peer), headroom: Self.peerHeadroom)
+        _ = mailbox.offer(.peer(.connectionBroke(from: peer)), headroom: Self.peerHeadroom)
     }
 
     func receive(_ request: PeerRequest, reply: any ReplyPath) {
@@ -372,7 +372,7 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
         // If the mailbox is full or closed, the request is lost, which Raft tolerates. Callers reach their limit first:
         // many callers must not make peers look dead.
-        _ = mailbox.offer(.request(request, reply: reply), headroom: Self.peerHeadroom)
+        _ = mailbox.offer(.peer(.request(request, reply: reply)), headroom: Self.peerHeadroom)
     }
 }
 
@@ -382,7 +382,7 @@ extension NodeHandle {
     }
 
     func takesBack(_ peer: NodeID, token: UInt64) -> Bool {
-        _ = mailbox.offer(.rejoinQuestion(peer, token: token), headroom: Self.peerHeadroom)
+        _ = mailbox.offer(.peer(.rejoinQuestion(peer, token: token)), headroom: Self.peerHeadroom)
         return published.withLock { $0.status.takenBack.contains(token) }
     }
 

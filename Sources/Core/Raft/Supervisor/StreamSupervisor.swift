@@ -52,18 +52,20 @@ actor StreamSupervisor {
         switch event {
         case .opened(let incarnation, let hello):
             slots[at].policy.streamOpened(now: loop.now)
-            mailbox.post(
+            tellLeader(
                 .streamStarted(
                     stream.peer, stream.id, incarnation: incarnation, versions: hello?.versions,
                     isWitness: hello?.isWitness == true))
         case .sentFromDisk(let append):
-            mailbox.post(.appendRead(append))
+            tellLeader(.appendRead(append))
         case .failed(let reason):
             slots[at].stream = nil
-            mailbox.post(.streamEnded(stream.peer, stream.id, reason: reason))
+            tellLeader(.streamEnded(stream.peer, stream.id, reason: reason))
             scheduleRestart(at)
         }
     }
+
+    private func tellLeader(_ event: Message.LocalEvent) { mailbox.post(.local(event)) }
 
     private func scheduleRestart(_ at: Int) {
         let pause = slots[at].policy.streamFailed(now: loop.now, &random)
@@ -108,7 +110,7 @@ actor StreamSupervisor {
         slots[at].stream = nil
         stream.send(.close)
         let reason = "node \(stream.peer) moved from \(stream.address) to \(new)"
-        mailbox.post(.streamEnded(stream.peer, stream.id, reason: reason))
+        tellLeader(.streamEnded(stream.peer, stream.id, reason: reason))
         startStream(at)
     }
 

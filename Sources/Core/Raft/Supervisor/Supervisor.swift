@@ -225,7 +225,7 @@ actor Supervisor: Activated {
             executor.perform(&decided)
         }
         if let initialConfiguration, state.isPristine {
-            state.inbox.append(.initialize(initialConfiguration, PendingCompletion { _ in }))
+            state.inbox.append(.admin(.initialize(initialConfiguration, PendingCompletion { _ in })))
         }
         startRole(state.passiveRole, state)
         done(.success(()))
@@ -263,10 +263,10 @@ actor Supervisor: Activated {
         if let deadline, now > deadline, now - deadline > handle.timing(settings).electionTimeout.lowerBound {
             // The role must see this before the messages that have been waiting, because another leader may have been
             // elected.
-            messages.insert(.overslept(now - deadline), at: 0)
+            messages.insert(.local(.overslept(now - deadline)), at: 0)
             self.deadline = nil
         }
-        if let deadline, now >= deadline { messages.append(.tick) }
+        if let deadline, now >= deadline { messages.append(.local(.tick)) }
         if let next = role.deliver(&messages, now: now, executor) {
             if let state = role.releaseState() { startRole(next, state) }
         }
@@ -371,7 +371,7 @@ actor Supervisor: Activated {
         var waiting: [Message] = []
         handle.mailbox.takeAll(into: &waiting)
         for message in waiting {
-            if case .stop(let call) = message {
+            if case .admin(.stop(let call)) = message {
                 if let call { succeedAtEnd(call) }
                 isEnding = true
             } else if isEnding || hasEnded {
@@ -412,7 +412,7 @@ actor Supervisor: Activated {
     func loseLoop() {
         guard !hasEnded, !hasLostLoop else { return }
         hasLostLoop = true
-        handle.mailbox.post(.applyFailed(lostLoop))
+        handle.mailbox.post(.local(.applyFailed(lostLoop)))
         run()
         finish(lostLoop)
         // Results that the state machine would deliver through this loop never arrive, so do not wait for them.
@@ -567,21 +567,10 @@ actor Supervisor: Activated {
     nonisolated func refuse(_ message: Message, _ reason: RaftError? = nil) {
         let error = reason ?? RaftError(.stopped, "node \(settings.id) has stopped")
         switch message {
-        case .propose(let proposal): proposal.call.fail(error)
-        case .read(let call, _): call.fail(error)
-        case .initialize(_, let call), .awaitCopies(_, let call): call.fail(error)
-        case .transfer(_, let call): call.fail(error)
-        case .changeMembership(let order): order.call.fail(error)
-        case .stop(let call): if let call { succeedAtEnd(call) }
-        case .triggerSnapshot(let call), .pushSnapshot(_, let call): call.fail(error)
-        case .request, .reply, .durable, .writeFailed, .logRoom, .stateRoom, .applied, .digested, .applyFailed,
-            .streamStarted,
-            .streamEnded, .appendRead, .removed, .connectionBroke, .found, .unreachable, .foundElsewhere, .tick,
-            .campaign, .rejoining, .rejoinQuestion,
-            .overslept, .paused, .commitWaiters,
-            .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotPiece,
-            .snapshotInstalled:
-            break
+        case .admin(.stop(let call)): if let call { succeedAtEnd(call) }
+        case .client(let request): request.call.fail(error)
+        case .admin(let request): request.call?.fail(error)
+        case .peer, .local: break
         }
     }
 
@@ -610,7 +599,7 @@ actor Supervisor: Activated {
     func notePause(since due: Instant) {
         guard settings.derivesTiming, let bounds = settings.timingBounds else { return }
         let pause = loops.loop.now - due
-        if RecentPauses.electionTimeout(for: pause) > bounds.lowerBound { handle.mailbox.post(.paused(pause)) }
+        if RecentPauses.electionTimeout(for: pause) > bounds.lowerBound { handle.mailbox.post(.local(.paused(pause))) }
     }
 
     // MARK: End

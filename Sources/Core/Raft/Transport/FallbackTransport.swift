@@ -110,7 +110,7 @@ final class FallbackTransport: Transport {
             return (known.given[peer] == found, isNew)
         }
         guard found != address else { return }
-        if isGiven { mailbox.post(.foundElsewhere(peer, at: found)) }
+        if isGiven { mailbox.post(.peer(.foundElsewhere(peer, at: found))) }
         guard isNew else { return }
         let advice = isGiven ? "" : ". Start it at \(address), or correct its address with `raft member move`"
         note(

@@ -37,9 +37,9 @@ struct LogWriterTests {
             mailbox.takeAll(into: &messages)
             return messages.map {
                 switch $0 {
-                case .durable(let id): "durable \(id.rawValue)"
-                case .writeFailed(let error): "failed: \(error)"
-                case .logRoom(let shortage): shortage == nil ? "room" : "no room"
+                case .local(.durable(let id)): "durable \(id.rawValue)"
+                case .local(.writeFailed(let error)): "failed: \(error)"
+                case .local(.logRoom(let shortage)): shortage == nil ? "room" : "no room"
                 default: "\($0)"
                 }
             }

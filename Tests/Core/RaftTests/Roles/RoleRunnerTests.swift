@@ -10,10 +10,10 @@ private struct ScriptedRules: RoleRules {
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition { .stay }
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
         switch message {
-        case .tick: return onTick(&state, &effects)
-        case .read(let call, _): waiting.append(call)
-        case .stop: return .become(.stopped(nil))
-        case .request: return .handOver(.follower)
+        case .local(.tick): return onTick(&state, &effects)
+        case .client(.read(let call, _)): waiting.append(call)
+        case .admin(.stop): return .become(.stopped(nil))
+        case .peer(.request): return .handOver(.follower)
         default: break
         }
         return .stay
@@ -85,7 +85,7 @@ struct RoleRunnerTests {
         #expect(messages.isEmpty)
         guard let state = runner.releaseState() else { return #expect(Bool(false), "no state") }
         let count = state.inbox.count
-        guard case .request? = state.inbox.first else { return #expect(Bool(false), "not in front") }
+        guard case .peer(.request)? = state.inbox.first else { return #expect(Bool(false), "not in front") }
         #expect(count == 2)
         #expect(runner.step(&rules, &messages, now: .seconds(2)) == nil, "there is no step without the node's state")
     }

@@ -81,7 +81,9 @@ struct ApplierRoomTests {
     private func shortages() -> [Bool] {
         var messages: [Message] = []
         node.takeAll(into: &messages)
-        return messages.compactMap { if case .stateRoom(.shortage(let error)) = $0 { error != nil } else { nil } }
+        return messages.compactMap {
+            if case .local(.stateRoom(.shortage(let error))) = $0 { error != nil } else { nil }
+        }
     }
 
     @Test("What fits is applied, the rest waits for room, and no command counts as a repetition of its failed attempt")

@@ -133,7 +133,7 @@ struct ApplierSessionsTests {
         var messages: [Message] = []
         stage.node.takeAll(into: &messages)
         let proposed = messages.compactMap { message -> SessionOperation? in
-            guard case .propose(let proposal) = message, proposal.kind == .session else { return nil }
+            guard case .client(.propose(let proposal)) = message, proposal.kind == .session else { return nil }
             return try? SessionOperation(decoding: proposal.payload[...])
         }
         #expect(proposed == [.expire(SessionID(1), unheardSince: 1)])

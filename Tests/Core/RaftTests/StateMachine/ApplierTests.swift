@@ -30,8 +30,8 @@ struct ApplierTests {
             node.takeAll(into: &messages)
             return messages.map {
                 switch $0 {
-                case .applied(let index): "applied \(index)"
-                case .applyFailed(let error): "failed \(error.code)"
+                case .local(.applied(let index)): "applied \(index)"
+                case .local(.applyFailed(let error)): "failed \(error.code)"
                 default: "\($0)"
                 }
             }

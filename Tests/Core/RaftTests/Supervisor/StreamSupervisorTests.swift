@@ -31,8 +31,8 @@ struct StreamSupervisorTests {
             mailbox.takeAll(into: &messages)
             return messages.compactMap {
                 switch $0 {
-                case .streamStarted(let peer, let id, _, _, _): (true, peer, id)
-                case .streamEnded(let peer, let id, _): (false, peer, id)
+                case .local(.streamStarted(let peer, let id, _, _, _)): (true, peer, id)
+                case .local(.streamEnded(let peer, let id, _)): (false, peer, id)
                 default: nil
                 }
             }

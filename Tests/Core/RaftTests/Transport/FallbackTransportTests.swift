@@ -129,7 +129,7 @@ struct FallbackTransportTests {
         stage[1].observer.linkOpened(Incarnation(rawValue: 7))
         var told: [Message] = []
         mailbox.takeAll(into: &told)
-        guard told.count == 1, case .foundElsewhere(2, at: "new:1") = told[0] else {
+        guard told.count == 1, case .peer(.foundElsewhere(2, at: "new:1")) = told[0] else {
             Issue.record("told \(told)")
             return
         }

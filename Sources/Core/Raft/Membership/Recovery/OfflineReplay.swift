@@ -61,9 +61,9 @@ package enum OfflineReplay {
         mailbox.takeAll(into: &messages)
         for message in messages {
             switch message {
-            case .applyFailed(let error): throw error
-            case .snapshotFailed(_, let error): throw error
-            case .snapshotBuilt(let manifest): return manifest
+            case .local(.applyFailed(let error)): throw error
+            case .local(.snapshotFailed(_, let error)): throw error
+            case .local(.snapshotBuilt(let manifest)): return manifest
             default: continue
             }
         }

@@ -138,7 +138,7 @@ final class ForwardReceiver: Sendable {
             proposal.call.trace = TracedCall(span, since: deadlines.loop.now)
         }
         log(request.sender, request.caller)
-        let (count, offer) = mailbox.offer(all: [.propose(proposal)]) { $0.callCount }
+        let (count, offer) = mailbox.offer(all: [.client(.propose(proposal))]) { $0.callCount }
         if count == 0 { proposal.call.fail(offer.error(settings)) }
         deadlines.add(proposal.call, within: request.timeout, "there was no result", outcome: .unknown)
     }

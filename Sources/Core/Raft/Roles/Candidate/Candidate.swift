@@ -30,48 +30,48 @@ extension CandidateRules {
             return transition
         }
         switch message {
-        case .reply(.vote(let reply), let from):
+        case .peer(.reply(.vote(let reply), let from)):
             return tally(reply, from, &state, &effects)
-        case .durable(let id):
+        case .local(.durable(let id)):
             if state.finishWrites(through: id, &effects) { state.orderApply(&effects) }
             return continueAfterWrite(&state, &effects)
-        case .snapshotPiece(let piece):
+        case .local(.snapshotPiece(let piece)):
             // The follower handles a complete snapshot, because it changes the log with which this node campaigns.
             if case .durable = piece.outcome { return .handOver(state.passiveRole) }
             Snapshotting.finishAbandonedPiece(piece, &state, &effects)
             return .stay
-        case .request(.append, _), .request(.heartbeat, _), .request(.snapshot, _):
+        case .peer(.request(.append, _)), .peer(.request(.heartbeat, _)), .peer(.request(.snapshot, _)):
             state.settings.reached(.candidateYielded)
             return .handOver(state.passiveRole)  // This term has a leader.
-        case .request(.vote(let request), let path):
+        case .peer(.request(.vote(let request), let path)):
             if Voting.answer(request, path, &state, &effects) { return .become(state.passiveRole) }
             meetRival(request, &state, &effects)
             return .stay
-        case .request(.timeoutNow, _):
+        case .peer(.request(.timeoutNow, _)):
             state.settings.reached(.timeoutNowIgnored)
             return .stay
-        case .read(let call, .linearizable), .read(let call, .lease):
+        case .client(.read(let call, .linearizable)), .client(.read(let call, .lease)):
             effects.add(.fail([call], state.notLeader()))
             return .stay
-        case .initialize(_, let call):
+        case .admin(.initialize(_, let call)):
             Housekeeping.refuseInitialize(call, state, &effects)
             return .stay
-        case .removed(let member):
+        case .peer(.removed(let member)):
             Housekeeping.noteRemoval(by: member, &state, &effects)
             return .become(state.passiveRole)
-        case .tick:
+        case .local(.tick):
             guard state.electionTimer.isDue(state.now) else { return .stay }
             if phase == .vote { state.settings.reached(.splitVote) }
             if let line = state.unreachable.line(state.membership.current, now: state.now) { effects.warn(line) }
             if let roundFactor { state.pace.noteExpiry(of: round, stretchedBy: roundFactor) }
             state.shortRounds = max(0, state.shortRounds - 1)
             return state.awaitTurn(&effects) ? .become(state.passiveRole) : startPreVote(&state, &effects)
-        case .overslept(let duration):
+        case .local(.overslept(let duration)):
             effects.warn("this node did not run for \(duration); it starts a new round of the election")
             return state.awaitTurn(&effects) ? .become(state.passiveRole) : startPreVote(&state, &effects)
         default:
             if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
-            if case .read(let call, _) = message {
+            if case .client(.read(let call, _)) = message {
                 state.settings.reached(.staleReadRefused)
                 effects.add(.fail([call], state.tooStale("no leader is known")))
             }

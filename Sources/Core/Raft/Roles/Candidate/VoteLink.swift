@@ -74,13 +74,13 @@ final class VoteLink: PeerLinkObserver, Sendable {
         if let link, let request { send(request, on: link) }
     }
 
-    func linkReceived(_ reply: PeerReply) { mailbox.post(.reply(reply, from: peer)) }
+    func linkReceived(_ reply: PeerReply) { mailbox.post(.peer(.reply(reply, from: peer))) }
 
     func linkClosed(_ reason: LinkFailure) {
         if reason.isRemoval {
-            mailbox.post(.removed(by: peer))
+            mailbox.post(.peer(.removed(by: peer)))
         } else {
-            mailbox.post(.unreachable(peer, at: address, reason: reason.reason(at: address)))
+            mailbox.post(.peer(.unreachable(peer, at: address, reason: reason.reason(at: address))))
         }
         state.withLock { state in
             state.isClosed = true

@@ -45,7 +45,7 @@ actor VoteRequester {
     /// Checks once whether the leader's address refuses connections. Any other result proves nothing and is ignored.
     func checkAddress(_ suspicion: Suspicion) {
         guard let address = address(suspicion.leader) else { return }
-        transport.probe(suspicion.leader, at: address) { [mailbox] in mailbox.post(.found(suspicion)) }
+        transport.probe(suspicion.leader, at: address) { [mailbox] in mailbox.post(.peer(.found(suspicion))) }
     }
 
     func prepareConnections(to voters: [NodeID]) {

@@ -10,7 +10,7 @@ struct EarlyPreVotes: Sendable {
 
     /// Keeps the message if it is such a pre-vote. Returns whether it did.
     mutating func hold(_ message: Message, _ state: borrowing NodeState) -> Bool {
-        guard let suspicion, case .request(.vote(let request), let path) = message, request.phase == .preVote,
+        guard let suspicion, case .peer(.request(.vote(let request), let path)) = message, request.phase == .preVote,
             request.term == state.currentTerm.next, suspicion.isOpen(state), state.hasHeardLeaderRecently
         else { return false }
         state.settings.reached(.preVoteHeld)

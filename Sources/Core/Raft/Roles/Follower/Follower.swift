@@ -23,7 +23,7 @@ extension FollowerRules {
     mutating func handle(_ message: Message, _ state: inout NodeState, _ effects: inout Effects) -> Transition {
         if state.awaitedTurn != nil { noteNeed(message, &state) }
         if earlyPreVotes.hold(message, state) { return .stay }
-        if case .reply(.readIndex(let reply), let from) = message {
+        if case .peer(.reply(.readIndex(let reply), let from)) = message {
             // Its term is ignored. A member that is cut off from the leader must not depose it this way.
             if LinkWatch.isAnswer(reply) {
                 state.linkWatch.note(reply, from: from, now: state.now)
@@ -39,50 +39,50 @@ extension FollowerRules {
         }
         if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
         switch message {
-        case .request(.append(let request), let path):
+        case .peer(.request(.append(let request), let path)):
             return afterConfiguration(Following.append(request, path, &state, &effects), state)
-        case .request(.heartbeat(let request), let path):
+        case .peer(.request(.heartbeat(let request), let path)):
             let transition = afterConfiguration(Following.heartbeat(request, path, &state, &effects), state)
             prepareForElection(state, &effects)
             return transition == .stay && state.mayLead && state.mustHonourLeaseUntil == nil
                 && state.settings.shouldInject(.earlyCampaign)
                 ? .become(.candidate(isTransfer: false)) : transition
-        case .request(.snapshot(let request), let path):
+        case .peer(.request(.snapshot(let request), let path)):
             return afterConfiguration(Following.snapshot(request, path, &state, &effects), state)
-        case .snapshotPiece(let piece):
+        case .local(.snapshotPiece(let piece)):
             return afterConfiguration(Following.pieceStored(piece, &state, &effects), state)
-        case .request(.vote(let request), let path):
+        case .peer(.request(.vote(let request), let path)):
             if Voting.answer(request, path, &state, &effects) { state.resetElectionTimer() }
             return .stay
-        case .request(.timeoutNow(let request), _):
+        case .peer(.request(.timeoutNow(let request), _)):
             let transition = timeoutNow(request, state)
             if transition != .stay, request.isRequested { state.chosenTerm = state.currentTerm.next }
             return transition
-        case .connectionBroke(let peer):
+        case .peer(.connectionBroke(let peer)):
             guard let suspicion = Suspicion(of: peer, state) else { return .stay }
             earlyPreVotes.suspicion = suspicion
             effects.add(.checkAddress(suspicion))
             return .stay
-        case .found(let suspicion):
+        case .peer(.found(let suspicion)):
             if suspicion.confirm(&state, &effects) { state.shortenElectionTimeout() }
             return .stay
-        case .campaign:
+        case .local(.campaign):
             let hasTurn = state.awaitedTurn.take() != nil
             if hasTurn || state.currentTerm == 0 { state.electionTimer.set(state.now) }
             return hasTurn ? tick(&state, &effects) : .stay
-        case .initialize(_, let call):
+        case .admin(.initialize(_, let call)):
             Housekeeping.refuseInitialize(call, state, &effects)
             return .stay
-        case .read(let call, let consistency):
+        case .client(.read(let call, let consistency)):
             reads.add(call, consistency, state, &effects)
             return .stay
-        case .reply(.readIndex(let reply), let from):
+        case .peer(.reply(.readIndex(let reply), let from)):
             reads.note(reply, from: from, &state, &effects)
             return afterConfiguration(.stay, state)
-        case .tick:
+        case .local(.tick):
             reads.tick(state, &effects)
             return tick(&state, &effects)
-        case .overslept(let duration):
+        case .local(.overslept(let duration)):
             reads.tick(state, &effects)
             if stopAt != nil { return tick(&state, &effects) }
             state.settings.reached(.followerOverslept)

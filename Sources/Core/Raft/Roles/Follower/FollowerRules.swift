@@ -79,8 +79,9 @@ struct FollowerRules: RoleRules {
     /// Notes a message that makes the election urgent: a call, or a candidate that cannot get this node's vote.
     func noteNeed(_ message: Message, _ state: inout NodeState) {
         switch message {
-        case .propose, .read, .changeMembership, .transfer: state.awaitedTurn = .needed
-        case .request(.vote(let request), _) where request.lastLog < state.log.last: state.awaitedTurn = .needed
+        case .client(.propose), .client(.read), .admin(.changeMembership), .admin(.transfer):
+            state.awaitedTurn = .needed
+        case .peer(.request(.vote(let request), _)) where request.lastLog < state.log.last: state.awaitedTurn = .needed
         default: break
         }
     }

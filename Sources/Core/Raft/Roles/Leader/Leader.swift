@@ -26,15 +26,79 @@ extension LeaderRules {
         notePause(state)
         if rest != nil, endsRest(message) { wake(&state) }
         switch message {
+        case .client(let request): return serve(request, &state, &effects)
+        case .admin(let request): return administer(request, &state, &effects)
+        case .peer(let event): return checkTerm(message, &state, &effects) ?? receive(event, &state, &effects)
+        case .local(let event): return note(event, &state, &effects)
+        }
+    }
+
+    private mutating func serve(
+        _ request: Message.ClientRequest, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition {
+        switch request {
         case .propose(let proposal):
             propose(proposal, state, &effects)
         case .read(let call, let consistency):
             read(call, consistency, &state, &effects)
+        case .awaitCopies(let zones, let call):
+            copies.append((max(state.commitIndex, openingIndex), zones, call))
+        }
+        return .stay
+    }
+
+    private mutating func administer(
+        _ request: Message.AdminRequest, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition {
+        switch request {
+        case .initialize(_, let call):
+            Housekeeping.refuseInitialize(call, state, &effects)
+        case .transfer(let target, let call):
+            beginTransfer(to: target, call, state, &effects)
+        case .changeMembership(let order):
+            // A sole member may have written what needs the next version.
+            if progress.isEmpty, state.settings.environment.dataForm?.isNeeded == true {
+                adaptToPlaces(&state, &effects)
+            }
+            changeMembership(order, &state, &effects)
+        case .triggerSnapshot(let call):
+            Snapshotting.trigger(call, &state, &effects)
+        case .pushSnapshot(let peer, let call):
+            push(to: peer, call, &state, &effects)
+        case .stop(let call):
+            return stop(call, &state, &effects)
+        }
+        return .stay
+    }
+
+    private mutating func receive(
+        _ event: Message.PeerEvent, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition {
+        switch event {
         case .request(let request, let path):
-            return checkTerm(message, &state, &effects) ?? answer(request, path, &state, &effects)
+            return answer(request, path, &state, &effects)
         case .reply(let reply, let from):
-            if let transition = checkTerm(message, &state, &effects) { return transition }
             note(reply, from, state, &effects)
+        case .removed where membershipWork.stepDownDeadline != nil && membershipWork.hasRequestedElection:
+            // A member refuses this leader only after it has stopped following it, so the successor's election has
+            // begun.
+            return .handOver(state.passiveRole)
+        case .removed, .connectionBroke, .found, .unreachable:
+            break  // A leader relies on its quorum and on its replication streams instead.
+        case .rejoining(let peer, let incarnation):
+            noteRejoining(peer, incarnation, state)
+        case .rejoinQuestion(let peer, let token):
+            noteRejoinQuestion(peer, token: token, &state, &effects)
+        case .foundElsewhere(let peer, let address):
+            membershipWork.found[peer] = address
+        }
+        return .stay
+    }
+
+    private mutating func note(
+        _ event: Message.LocalEvent, _ state: inout NodeState, _ effects: inout Effects
+    ) -> Transition {
+        switch event {
         case .durable(let id):
             _ = state.finishWrites(through: id, &effects)
         case .applied(let index):
@@ -68,32 +132,8 @@ extension LeaderRules {
                 "term \(state.currentTerm): this node did not run for \(duration) and steps down; another leader may have been elected"
             )
             return .become(state.passiveRole)
-        case .initialize(_, let call):
-            Housekeeping.refuseInitialize(call, state, &effects)
-        case .transfer(let target, let call):
-            beginTransfer(to: target, call, state, &effects)
-        case .changeMembership(let order):
-            // A sole member may have written what needs the next version.
-            if progress.isEmpty, state.settings.environment.dataForm?.isNeeded == true {
-                adaptToPlaces(&state, &effects)
-            }
-            changeMembership(order, &state, &effects)
-        case .awaitCopies(let zones, let call):
-            copies.append((max(state.commitIndex, openingIndex), zones, call))
-        case .removed where membershipWork.stepDownDeadline != nil && membershipWork.hasRequestedElection:
-            // A member refuses this leader only after it has stopped following it, so the successor's election has
-            // begun.
-            return .handOver(state.passiveRole)
-        case .removed, .connectionBroke, .found, .unreachable, .campaign:
-            break  // A leader relies on its quorum and on its replication streams instead.
-        case .rejoining(let peer, let incarnation):
-            noteRejoining(peer, incarnation, state)
-        case .rejoinQuestion(let peer, let token):
-            noteRejoinQuestion(peer, token: token, &state, &effects)
-        case .foundElsewhere(let peer, let address):
-            membershipWork.found[peer] = address
-        case .stop(let call):
-            return stop(call, &state, &effects)
+        case .campaign:
+            break  // It leads already.
         case .writeFailed(let error), .applyFailed(let error):
             return .become(.stopped(error))
         case .logRoom(let shortage):
@@ -104,13 +144,11 @@ extension LeaderRules {
             state.hasCommitWaiters = arePresent
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
-        case .pushSnapshot(let peer, let call):
-            push(to: peer, call, &state, &effects)
         case .snapshotFailed(_, let error):
-            _ = Snapshotting.handle(message, &state, &effects)
+            Snapshotting.handle(event, &state, &effects)
             failPushes(awaiting: error, state, &effects)
-        case .triggerSnapshot, .snapshotBuilt, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
-            _ = Snapshotting.handle(message, &state, &effects)
+        case .snapshotBuilt, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:
+            Snapshotting.handle(event, &state, &effects)
         case .snapshotPiece(let piece):
             Snapshotting.finishAbandonedPiece(piece, &state, &effects)
         }

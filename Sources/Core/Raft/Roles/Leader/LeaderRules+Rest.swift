@@ -20,11 +20,13 @@ struct Rest: Sendable {
 extension LeaderRules {
     func endsRest(_ message: Message) -> Bool {
         switch message {
-        case .reply(.heartbeat, _), .tick, .durable, .applied, .digested, .triggerSnapshot, .snapshotBuilt,
-            .unreachable, .commitWaiters:
+        case .admin(.triggerSnapshot), .peer(.reply(.heartbeat, _)), .peer(.unreachable):
+            false
+        case .local(.tick), .local(.durable), .local(.applied), .local(.digested), .local(.snapshotBuilt),
+            .local(.commitWaiters):
             false
         // Attempts to reach a member that is down.
-        case .streamEnded(let peer, let id, _): position(of: peer).map { progress[$0].stream == id } ?? false
+        case .local(.streamEnded(let peer, let id, _)): position(of: peer).map { progress[$0].stream == id } ?? false
         default: true
         }
     }

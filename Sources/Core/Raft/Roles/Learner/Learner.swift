@@ -27,30 +27,30 @@ extension LearnerRules {
         }
         if let transition = Housekeeping.handle(message, &state, &effects) { return transition }
         switch message {
-        case .request(.append(let request), let path):
+        case .peer(.request(.append(let request), let path)):
             let transition = Following.append(request, path, &state, &effects)
             return transition == .stay && state.mayCampaign ? .become(.follower) : transition
-        case .request(.heartbeat(let request), let path):
+        case .peer(.request(.heartbeat(let request), let path)):
             return Following.heartbeat(request, path, &state, &effects)
-        case .request(.snapshot(let request), let path):
+        case .peer(.request(.snapshot(let request), let path)):
             return Following.snapshot(request, path, &state, &effects)
-        case .snapshotPiece(let piece):
+        case .local(.snapshotPiece(let piece)):
             let transition = Following.pieceStored(piece, &state, &effects)
             return transition == .stay && state.mayCampaign ? .become(.follower) : transition
-        case .request(.vote(let request), let path):
+        case .peer(.request(.vote(let request), let path)):
             // This node's configuration may be old. The candidate may know that this node is a voter.
             _ = Voting.answer(request, path, &state, &effects)
             return .stay
-        case .read(let call, let consistency):
+        case .client(.read(let call, let consistency)):
             reads.add(call, consistency, state, &effects)
             return .stay
-        case .reply(.readIndex(let reply), let from):
+        case .peer(.reply(.readIndex(let reply), let from)):
             reads.note(reply, from: from, &state, &effects)
             return .stay
-        case .tick, .overslept:
+        case .local(.tick), .local(.overslept):
             reads.tick(state, &effects)
             return .stay
-        case .initialize(let configuration, let call):
+        case .admin(.initialize(let configuration, let call)):
             return initialize(configuration, call, &state, &effects)
         default:
             return .stay  // Only voters obey a request to start an election.

@@ -100,7 +100,7 @@ extension NodeState {
 
 extension RaftNode {
     /// Says that the state machine has begun or ceased to use the space that it keeps for entries that are in the log.
-    package func noteReserve(_ shortage: RaftError?) { mailbox.post(.stateRoom(.reserve(shortage))) }
+    package func noteReserve(_ shortage: RaftError?) { mailbox.post(.local(.stateRoom(.reserve(shortage)))) }
 
-    package func setStateBudget(_ budget: StateBudget) { mailbox.post(.stateRoom(.budget(budget))) }
+    package func setStateBudget(_ budget: StateBudget) { mailbox.post(.local(.stateRoom(.budget(budget)))) }
 }

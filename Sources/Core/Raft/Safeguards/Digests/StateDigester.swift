@@ -28,11 +28,11 @@ struct StateDigester {
         let node = applier.node
         let index = applier.lastAppliedID.index
         if let value = ownDigest(in: applier) {
-            node.post(.digested(StateDigest(index: index, value: value)))
+            node.post(.local(.digested(StateDigest(index: index, value: value))))
             return
         }
         coded?.digest(applier.machine, after: index, now: applier.loop.now, isUrgent: isUrgent, applier.traps) {
-            node.post(.digested($0))
+            node.post(.local(.digested($0)))
         }
     }
 

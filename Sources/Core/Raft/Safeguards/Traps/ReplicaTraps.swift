@@ -154,7 +154,7 @@ package final class ReplicaTraps: @unchecked Sendable {
     /// Sends clients and the leadership to other members, until it is called with nil.
     func retire(because reason: String?) {
         gate?.hold(because: reason)
-        node.post(.stateRoom(.trap((reason ?? wait.withLock { $0 }).map { RaftError(.unavailable, $0) })))
+        node.post(.local(.stateRoom(.trap((reason ?? wait.withLock { $0 }).map { RaftError(.unavailable, $0) }))))
     }
 
     /// Ends the hold of a hang on all members.
@@ -335,7 +335,7 @@ package final class ReplicaTraps: @unchecked Sendable {
             if case .failure(let error) = result { done(error.code == .corrupt) } else { done(true) }
         }
         let forward = ForwardCall(nil, deadline: nil) { _, _ in call.succeed(0) }
-        if node.offer(.propose(Proposal(kind: .blank, payload: note.encoded, call: call, forward: forward)))
+        if node.offer(.client(.propose(Proposal(kind: .blank, payload: note.encoded, call: call, forward: forward))))
             != .accepted
         {
             call.fail(RaftError(.overloaded, "the node takes no more calls"))

@@ -154,9 +154,9 @@ struct TrappedEntries {
             let begun = Wait(trap: trap, place: place, rules: rules, readThrough: index.previous)
             wait = begun
             let reason = publishReason(for: begun, in: applier)
-            applier.node.post(.stateRoom(.trap(RaftError(.unavailable, reason))))
+            applier.node.post(.local(.stateRoom(.trap(RaftError(.unavailable, reason)))))
             // Makes the node order the entries that it has held back.
-            applier.node.post(.applied(through: index.previous))
+            applier.node.post(.local(.applied(through: index.previous)))
             tick(trap.number, in: applier)
         }
         readAhead(in: applier)
@@ -179,7 +179,7 @@ struct TrappedEntries {
         wait = nil
         applier.traps?.wait.withLock { $0 = nil }
         applier.gate.explain(nil)
-        applier.node.post(.stateRoom(.trap(nil)))
+        applier.node.post(.local(.stateRoom(.trap(nil))))
     }
 
     /// Reports the trap while it is held, and withdraws the report afterwards.
@@ -283,7 +283,7 @@ struct TrappedEntries {
         for id in wait.rules.passed { passed[id] = wait.rules.timers }
         applier.traps?.notePassed(wait.trap)
         endWait(in: applier)
-        applier.node.post(.stateRoom(.passed(wait.place.entry, through: lastPassed)))
+        applier.node.post(.local(.stateRoom(.passed(wait.place.entry, through: lastPassed))))
         announce(wait.place.entry, in: applier)
         applier.wake()
     }

@@ -95,7 +95,7 @@ actor SnapshotStream {
 
     private func fail(_ error: RaftError) {
         end()
-        mailbox.post(.snapshotUnreadable(manifest.id, error))
+        mailbox.post(.local(.snapshotUnreadable(manifest.id, error)))
     }
 
     private func dial() {
@@ -287,7 +287,7 @@ actor SnapshotStream {
     fileprivate nonisolated func post(_ body: @escaping @Sendable (isolated SnapshotStream) -> Void) {
         loop.post(Block { [self] in onLoop { body($0) } })
     }
-    fileprivate nonisolated func notify(_ reply: PeerReply) { mailbox.post(.reply(reply, from: peer)) }
+    fileprivate nonisolated func notify(_ reply: PeerReply) { mailbox.post(.peer(.reply(reply, from: peer))) }
 }
 
 /// Observes one link of a snapshot stream. Its events count only while it is the current link.

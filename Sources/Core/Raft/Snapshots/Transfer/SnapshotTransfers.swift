@@ -75,12 +75,10 @@ actor SnapshotTransfers {
         reads.post(
             Block { [receipt, mailbox] in
                 let request = piece.request
-                mailbox.post(
-                    .snapshotPiece(
-                        SnapshotPieceResult(
-                            manifest: request.manifest,
-                            outcome: receipt.write(request, begins: piece.begins, to: store),
-                            stream: request.stream, path: piece.path, isRelayed: request.carrier != nil)))
+                let result = SnapshotPieceResult(
+                    manifest: request.manifest, outcome: receipt.write(request, begins: piece.begins, to: store),
+                    stream: request.stream, path: piece.path, isRelayed: request.carrier != nil)
+                mailbox.post(.local(.snapshotPiece(result)))
             })
     }
 

@@ -256,7 +256,7 @@ final class AppliedSessions<Machine: StateMachine> {
             guard now - silence.since >= timeout else { continue }
             let order = SessionOperation.expire(session.id, unheardSince: session.lastActive)
             let proposal = Proposal(kind: .session, payload: order.encoded, call: PendingSessionCall { _ in })
-            _ = applier.node.offer(.propose(proposal))
+            _ = applier.node.offer(.client(.propose(proposal)))
         }
         silences = current
         if hasLargeReplies { limitReplies(in: applier) }
@@ -271,7 +271,7 @@ final class AppliedSessions<Machine: StateMachine> {
         for order in budget.endings(among: table.summaries, in: term, now: applier.loop.now) {
             let proposal = Proposal(
                 kind: .session, payload: order.encoded, term: term, call: PendingSessionCall { _ in })
-            _ = applier.node.offer(.propose(proposal))
+            _ = applier.node.offer(.client(.propose(proposal)))
         }
     }
 

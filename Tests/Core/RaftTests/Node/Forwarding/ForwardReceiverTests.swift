@@ -57,7 +57,7 @@ struct ForwardReceiverTests {
         func takeProposal() -> Proposal? {
             var messages: [Message] = []
             mailbox.takeAll(into: &messages)
-            guard messages.count == 1, case .propose(let proposal) = messages[0] else { return nil }
+            guard messages.count == 1, case .client(.propose(let proposal)) = messages[0] else { return nil }
             return proposal
         }
     }

@@ -73,7 +73,7 @@ struct ForwardedBatchTests {
             receiver.receive(request, from: .voter, reply: self) { _ in }
             var messages: [Message] = []
             mailbox.takeAll(into: &messages)
-            return messages.compactMap { if case .propose(let proposal) = $0 { proposal } else { nil } }
+            return messages.compactMap { if case .client(.propose(let proposal)) = $0 { proposal } else { nil } }
         }
     }
 

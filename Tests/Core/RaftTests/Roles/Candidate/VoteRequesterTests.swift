@@ -99,7 +99,7 @@ struct VoteRequesterTests {
             stage.requester.assumeIsolated { $0.checkAddress(Suspicion(leader: leader, term: 3, since: .zero)) }
         }
         #expect(stage.transport.probed.withLock { $0 } == ["node-2"])
-        guard case .found(let suspicion)? = stage.mailbox.close().first else {
+        guard case .peer(.found(let suspicion))? = stage.mailbox.close().first else {
             Issue.record("the node got no message")
             return
         }
@@ -121,7 +121,7 @@ struct VoteRequesterTests {
         stage.ask([2], round: 1)
         stage.transport.links[0].observer.linkClosed(LinkFailure("gone", isRemoval: true))
         let told = stage.mailbox.close()
-        guard told.count == 1, case .removed(by: 2) = told[0] else {
+        guard told.count == 1, case .peer(.removed(by: 2)) = told[0] else {
             Issue.record("told \(told)")
             return
         }

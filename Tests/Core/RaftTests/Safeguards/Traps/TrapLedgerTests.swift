@@ -26,7 +26,9 @@ struct TrapLedgerTests {
     private func takeNotes() -> [TrapNote] {
         var messages: [Message] = []
         mailbox.takeAll(into: &messages)
-        return messages.compactMap { if case .propose(let own) = $0 { TrapNote(own.payload[...]) } else { nil } }
+        return messages.compactMap {
+            if case .client(.propose(let own)) = $0 { TrapNote(own.payload[...]) } else { nil }
+        }
     }
 
     private static let ann: @Sendable () -> TrapSubject = { query("ann") }
@@ -118,7 +120,7 @@ struct TrapLedgerTests {
         _ = traps.ledger.hangs.look()
         var messages: [Message] = []
         mailbox.takeAll(into: &messages)
-        let changeCount = messages.count { if case .stateRoom = $0 { true } else { false } }
+        let changeCount = messages.count { if case .local(.stateRoom) = $0 { true } else { false } }
         #expect(changeCount == (blocksReplica ? 2 : 0))
     }
 

@@ -140,7 +140,7 @@ extension RaftNode {
             let proposal = Proposal(
                 kind: options.entryKind, payload: [], term: options.term, call: pending,
                 forward: options.isForwarded ? forward(pending, options) : nil, group: group)
-            return (.propose(proposal), trace == nil ? group : nil)
+            return (.client(.propose(proposal)), trace == nil ? group : nil)
         }
         guard offer == .accepted else { return call.fail(error(for: offer)) }
         if isNew, let group = call.group {
