@@ -54,9 +54,7 @@ extension RaftNode {
     }
 
     /// Calls `body` once the node has stopped.
-    package func onEnd(_ body: @escaping @Sendable () -> Void) {
-        supervisor.succeedAtEnd(PendingCompletion { _ in body() })
-    }
+    package func onEnd(_ body: @escaping @Sendable () -> Void) { supervisor.lifecycle.endWaiters.add(body) }
 
     /// Like ``Sessions/list(completion:)``, for any type of output.
     package func listSessions(_ completion: @escaping @Sendable ([SessionSummary]) -> Void) {

@@ -95,10 +95,14 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         gate = applier.gate
         traps = applier.traps
         gate.begin(bootstrap == nil ? configuration.environment.past : .founding)
-        supervisor = Supervisor(
-            settings: configuration, loops: loops, store: store, transport: transport, mailbox: mailbox,
-            applier: applier, reader: reader, peers: peers, snapshots: snapshots, seed: seed, deadlines: deadlines,
-            refusesForwarded: refusesForwarded, logger: logger)
+        var nodeLogger = logger
+        nodeLogger[metadataKey: "node"] = "\(configuration.id)"
+        let stores = NodeStores(log: store, snapshots: snapshots)
+        let parts = NodeParts(
+            settings: configuration, loops: loops, stores: stores, transport: transport, mailbox: mailbox,
+            applier: applier, reader: reader, peers: peers, seed: seed, deadlines: deadlines,
+            refusesForwarded: refusesForwarded, logger: nodeLogger)
+        supervisor = Supervisor(settings: configuration, loops: loops, stores: stores, parts: parts, logger: nodeLogger)
         handle = supervisor.handle
         commandForm = configuration.environment.dataForm?.permission {
             [handle, raises = configuration.raisesClusterVersion] in handle.versionOfReaders(raises)
@@ -292,7 +296,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
         afterLastSnapshot { [mailbox, supervisor] in
-            if !mailbox.post(.admin(.stop(call))) { supervisor.succeedAtEnd(call) }
+            if !mailbox.post(.admin(.stop(call))) { supervisor.lifecycle.endWaiters.add(call) }
         }
     }
 
@@ -373,7 +377,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     fileprivate func untilClosed(_ slot: PendingCallSlot?) async {
         try? await waiting(slot) { (done: @escaping @Sendable (Result<Void, RaftError>) -> Void) in
             let call = PendingCompletion(done)
-            supervisor.succeedAtEnd(call)
+            supervisor.lifecycle.endWaiters.add(call)
             slot?.set(call)
         }
     }

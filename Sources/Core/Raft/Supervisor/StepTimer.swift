@@ -6,7 +6,7 @@ final class StepTimer: Activated {
     init(_ supervisor: Supervisor, due: Instant) { (self.supervisor, self.due) = (supervisor, due) }
 
     func activate() {
-        supervisor.loops.loop.checkActivation()
+        supervisor.loop.checkActivation()
         supervisor.onLoop(due) { $0.timerFired($1) }
     }
 
