@@ -67,7 +67,8 @@ actor Supervisor: Activated {
         for message in waiting {
             switch message {
             case .admin(.stop(let call)): lifecycle.onLoop { $0.stop(call) }
-            case .client, .admin, .peer, .local: lifecycle.onLoop { $0.holdOrRefuse(message) }
+            case .client, .admin: lifecycle.onLoop { $0.holdOrRefuse(message) }
+            case .peer, .local: lifecycle.onLoop { $0.hold(message) }
             }
         }
     }

@@ -125,6 +125,25 @@ struct SupervisorTests {
         #expect(bench.transport.isStopped)
     }
 
+    @Test(
+        "What a part reports before the start reaches the first role, although calls are refused",
+        arguments: [false, true])
+    func earlyEvents(isStartLate: Bool) throws {
+        let bench = try Bench { $0.maximumWaitingCalls = 2 }
+        let node = try #require(bench.node)
+        let callers = (0..<3).map { _ in Caller() }
+        for caller in callers {
+            node.propose(.init(1)) { caller.note($0) }
+            bench.loop.run()
+        }
+        #expect(callers[2].error?.code == .overloaded)
+        node.stop(forDamage: RaftError(.corrupt, "a segment is damaged"))
+        bench.loop.advance(isStartLate ? .seconds(10) : .zero)
+        bench.start()
+        #expect(node.status.stopReason?.code == .corrupt)
+        #expect(callers.map(\.answerCount) == [1, 1, 1])
+    }
+
     @Test("A failed write stops the node, and the status keeps the reason")
     func writeFails() throws {
         let bench = try Bench()

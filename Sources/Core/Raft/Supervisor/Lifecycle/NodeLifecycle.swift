@@ -10,9 +10,9 @@ actor NodeLifecycle {
     /// A node passes through these in this order. It may skip any of them, and never goes back.
     private enum State {
         case created
-        /// A message waits for the node to be started. Services that start side by side may call it a little early.
+        /// A call waits for the node to be started. Services that start side by side may call it a little early.
         case awaitingStart
-        /// The node was not started within `startTimeout` of that message. It refuses calls until it is.
+        /// The node was not started within `startTimeout` of that call. It refuses calls until it is.
         case startOverdue
         case opening
         /// A stop was requested during the opening. The node closes when its state machine has opened.
@@ -192,6 +192,12 @@ actor NodeLifecycle {
         }
     }
 
+    /// Holds an event for the first role, however many calls wait and however late the node starts. Nobody would send
+    /// it again.
+    func hold(_ event: Message) {
+        if state != .ended { held.append(event) }
+    }
+
     private func awaitStart() {
         state = .awaitingStart
         loops.loop.after(Self.startTimeout, Block { [self] in onLoop { $0.startTimedOut() } })
@@ -200,7 +206,12 @@ actor NodeLifecycle {
     private func startTimedOut() {
         guard state == .awaitingStart else { return }
         state = .startOverdue
-        for message in takeHeld() { refuse(message, neverStarted) }
+        for message in takeHeld() {
+            switch message {
+            case .client, .admin: refuse(message, neverStarted)
+            case .peer, .local: hold(message)
+            }
+        }
     }
 
     private func takeHeld() -> [Message] {
