@@ -88,7 +88,7 @@ final class RoleRunner<Rules: RoleRules> {
         if !state.traces.isEmpty { state.noteTraces(&effects) }
         state.reviewWaiver(&effects)
         var bug: String?
-        if let violation = before.violation(state) {
+        if let violation = before.violation(state) ?? rules.violation(state) {
             bug = "bug: this node broke an invariant: \(violation)"
         } else if state.handOverCount > 3 {
             bug = "bug: a message was handed over \(state.handOverCount) times"

@@ -51,12 +51,15 @@ protocol RoleRules: Sendable {
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState)
     /// What may wait for the next step. A role that names anything must have a deadline.
     func unawaited(_ state: borrowing NodeState) -> Unawaited
+    /// The first invariant of the role's own fields that does not hold, or nil. It is checked like ``StepInvariants``.
+    func violation(_ state: borrowing NodeState) -> String?
 }
 
 extension RoleRules {
     var heldIndex: LogIndex? { nil }
     var uncommittedBytes: Int { 0 }
     func unawaited(_ state: borrowing NodeState) -> Unawaited { Unawaited() }
+    func violation(_ state: borrowing NodeState) -> String? { nil }
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex? { nil }
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {}
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {}

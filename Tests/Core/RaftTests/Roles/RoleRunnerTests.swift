@@ -29,11 +29,11 @@ private struct ScriptedRules: RoleRules {
 struct RoleRunnerTests {
     private func runner(_ rules: inout ScriptedRules) -> RoleRunner<ScriptedRules> {
         let runner = RoleRunner<ScriptedRules>()
-        _ = runner.begin(&rules, state(), now: .seconds(1))
+        _ = runner.begin(&rules, Self.state(), now: .seconds(1))
         return runner
     }
 
-    private func state() -> NodeState {
+    static func state() -> NodeState {
         NodeState(
             settings: Configuration(id: 1),
             recovered: RecoveredLog(
@@ -92,7 +92,7 @@ struct RoleRunnerTests {
 
     @Test("A message that is handed over more than three times is a bug and stops the node")
     func handedOverTooOften() {
-        var held: NodeState? = state()
+        var held: NodeState? = Self.state()
         var messages: [Message] = [
             .request(.timeoutNow(TimeoutNowRequest(term: 5, leader: 2, lastLog: .zero)), reply: Path())
         ]

@@ -145,7 +145,7 @@ final class Desk<Rules: RoleRules> {
         state.serveIndexReads(&gathered)
         state.seekFloor(&gathered)
         if !state.traces.isEmpty { state.noteTraces(&gathered) }
-        if let violation = before.violation(state) { Issue.record("invariant: \(violation)") }
+        if let violation = before.violation(state) ?? rules.violation(state) { Issue.record("invariant: \(violation)") }
         effects = gathered.takeAll()
         for effect in effects {
             switch effect {

@@ -96,6 +96,16 @@ struct LeaderRules: RoleRules {
 
     var uncommittedBytes: Int { proposals.byteCount }
 
+    func violation(_ state: borrowing NodeState) -> String? {
+        let logEnd = state.log.last.index
+        for at in progress.indices {
+            if let violation = progress[at].violation(logEnd: logEnd) {
+                return "the progress of node \(progress[at].peer): \(violation)"
+            }
+        }
+        return nil
+    }
+
     func deadline(_ state: borrowing NodeState) -> Instant? {
         if state.isResting { return nil }
         let next = earliest(

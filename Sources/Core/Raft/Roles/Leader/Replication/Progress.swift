@@ -2,6 +2,8 @@ internal import DequeModule
 
 /// The leader's view of one peer's log, and the append messages in flight to it. Contains `nextIndex` and `matchIndex`
 /// of Raft, Figure 2. Each feature beyond that has a part of its own, with its rules in the file of that part.
+///
+/// ``violation(logEnd:)`` checks the invariants of its fields after every step. No reply of a peer can break them.
 struct Progress: Sendable {
     enum State: Sendable, Equatable {
         /// The point where the logs agree is unknown. Appends go one at a time until one is accepted.
@@ -22,13 +24,25 @@ struct Progress: Sendable {
 
     let peer: NodeID
     /// The open replication stream; nil while the peer cannot be reached.
+    ///
+    /// Invariant: without a stream, `state` is `.probe`, `matchIndex` is 0, and nothing is in flight.
     private(set) var stream: StreamID?
+    /// Invariant: at most one append is in flight in `.probe`, and none in `.snapshot`.
     private(set) var state = State.probe
+    /// The first entry of the next append.
+    ///
+    /// Invariant: `matchIndex < nextIndex`, and `nextIndex` is at most one above the end of the leader's log.
     private(set) var nextIndex: LogIndex
     /// The last entry that is known to be on the peer's disk. Unknown again for each new stream, because an
     /// acknowledgement may be about an earlier one (D10).
     private(set) var matchIndex: LogIndex = 0
+    /// The unanswered appends, oldest first.
+    ///
+    /// Invariant: their numbers have no gap, and end just below `nextSequence`.
     private(set) var inflight: Deque<Inflight> = []
+    /// The sum of the bytes in `inflight`.
+    ///
+    /// Invariant: it is never negative, and it is 0 when nothing is in flight.
     private(set) var inflightBytes = 0
     private var sendWindow = SendWindow()
     /// Whether entries were held back because the window was full.
@@ -59,6 +73,26 @@ struct Progress: Sendable {
         movedAt = now
         contact = PeerContact(now: now)
         presence = Presence(now: now)
+    }
+
+    /// The first invariant that does not hold for a leader whose log ends at `logEnd`, or nil. It takes constant time.
+    func violation(logEnd: LogIndex) -> String? {
+        if matchIndex >= nextIndex { return "matchIndex \(matchIndex) is not below nextIndex \(nextIndex)" }
+        if nextIndex > logEnd.next { return "nextIndex \(nextIndex) leaves a gap after the log's end \(logEnd)" }
+        let count = inflight.count
+        if stream == nil, state != .probe || matchIndex > 0 || count > 0 {
+            return "without a stream, it is in \(state) with matchIndex \(matchIndex) and \(count) appends in flight"
+        }
+        if state != .replicate, count > (state == .probe ? 1 : 0) {
+            return "\(count) appends are in flight in \(state)"
+        }
+        if let oldest = inflight.first, oldest.sequence + UInt64(count) != nextSequence {
+            return "\(count) appends are in flight from number \(oldest.sequence) on, but the next is \(nextSequence)"
+        }
+        if inflightBytes < 0 || (count == 0 && inflightBytes > 0) {
+            return "\(inflightBytes) bytes are in flight in \(count) appends"
+        }
+        return nil
     }
 
     mutating func streamStarted(

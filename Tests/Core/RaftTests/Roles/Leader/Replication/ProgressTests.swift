@@ -228,6 +228,61 @@ struct ProgressTests {
         #expect(progress.isWitness, "so says the configuration")
     }
 
+    @Test("Misuse breaks an invariant, which names the values")
+    func violations() {
+        var progress = replicating(match: 4, next: 5)
+        #expect(progress.violation(logEnd: 4) == nil)
+        #expect(progress.violation(logEnd: 3) == "nextIndex 5 leaves a gap after the log's end 3")
+        progress.sent(last: 2, bytes: 10, now: .zero)
+        #expect(progress.violation(logEnd: 9) == "matchIndex 4 is not below nextIndex 3")
+
+        progress.becomeProbe(now: .zero)
+        progress.sent(last: 5, bytes: -1, now: .zero)
+        #expect(progress.violation(logEnd: 9) == "-1 bytes are in flight in 1 appends")
+        progress.sent(last: 6, bytes: 10, now: .zero)
+        #expect(progress.violation(logEnd: 9) == "2 appends are in flight in probe")
+
+        progress.streamEnded("lost")
+        #expect(progress.violation(logEnd: 9) == nil)
+        progress.sent(last: 5, bytes: 10, now: .zero)
+        #expect(progress.violation(logEnd: 9)?.hasPrefix("without a stream") == true)
+    }
+
+    @Test("No reply of a peer breaks an invariant, however late or wrong it is", arguments: 0..<20 as Range<UInt64>)
+    func arbitraryReplies(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        func draw(upTo end: UInt64) -> UInt64 { random.next() % end }
+        // The desk checks the invariants after each step.
+        let desk = LeaderRulesTests.leader()
+        let stream = LeaderRulesTests.stream(2)
+        for _ in 0..<300 {
+            let index = LogIndex(draw(upTo: desk.summary.last.index.rawValue + 3))
+            let sequence = desk.rules.progress[0].nextSequence &- draw(upTo: 4)
+            let hint = LogID(term: Term(draw(upTo: 5)), index: LogIndex(draw(upTo: index.rawValue + 3)))
+            let outcome: AppendReply.Outcome =
+                draw(upTo: 2) == 0 ? .accepted(through: index) : .conflict(previous: index, hint: hint)
+            let reply = AppendReply(term: 3, stream: stream, sequence: sequence, outcome: outcome)
+            desk.step(draw(upTo: 3) == 0 ? [.command("x")] : [.reply(.append(reply), from: 2)])
+        }
+        #expect(desk.rules.progress[0].nextSequence > 20, "the replies made the leader send")
+    }
+
+    @Test("A leader whose progress breaks an invariant stops the node")
+    func stopsNode() {
+        let desk = LeaderRulesTests.leader()
+        var rules = LeaderRules()
+        let runner = RoleRunner<LeaderRules>()
+        let state = exchange(&desk.state, with: RoleRunnerTests.state())
+        _ = runner.begin(&rules, state, now: .seconds(100))
+        rules.progress[1].sent(last: 4, bytes: 10, now: .zero)
+        var messages: [Message] = []
+        guard case .stopped(let reason?)? = runner.step(&rules, &messages, now: .seconds(100)) else {
+            return #expect(Bool(false), "it goes on")
+        }
+        #expect(reason.code == .invariantViolated)
+        #expect(reason.message.contains("the progress of node 3: without a stream"))
+    }
+
     @Test("A confirmed read round stays confirmed")
     func rounds() {
         var progress = replicating(match: 4, next: 5)
