@@ -176,12 +176,17 @@ package.targets += [
 // MARK: The simulator
 
 package.targets += [
-    library("RaftSimulation", ["RaftApplication", "RaftHistory", "RaftStorage"]),
+    library("RaftSimulation", ["RaftApplication", "RaftHistory", "RaftStorage"])
+].located(in: "Sources/Simulation")
+
+// MARK: The project's own campaigns in that simulator, and the program `raft-simulate`
+
+package.targets += [
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
     library("RaftServiceSimulation", ["RaftCampaigns", "RaftEmbedding", "RaftAdminTool"]),  // Actors, as deployed.
     program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
-].located(in: "Sources/Simulation")
+].located(in: "Tests/Campaigns")
 
 // MARK: Examples
 

@@ -23,7 +23,7 @@ struct MutantPatchTests {
 
     @Test("What is not the simulation's does not mention them")
     func production() {
-        for file in TidyTests.sources where !file.path.hasPrefix("Sources/Simulation/") {
+        for file in TidyTests.sources where !file.path.contains(#/^(Sources/Simulation|Tests/Campaigns)//#) {
             for (number, line) in file.lines.enumerated() where line.contains("Mutant") {
                 breach(
                     file.path, number + 1, "a mutant", cure: "Break the rule in a patch: see docs/internals/testing.md."

@@ -5,7 +5,8 @@ import Testing
 @Suite("The house rules", .heavy)
 struct TidyTests {
     static let core = SourceFile.all(under: "Sources/Core/Raft")
-    static let sources = SourceFile.all(under: "Sources")
+    /// The campaigns make up `raft-simulate`, so they follow the rules of the product.
+    static let sources = SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests/Campaigns")
 
     /// Whether `text` contains `word` as a whole word.
     static func holds(_ text: String, _ word: String) -> Bool {
@@ -87,7 +88,7 @@ struct TidyTests {
         // out of the rest.
         let executables = [
             "Sources/Tools/RaftCommand/", "Sources/Tools/RaftAdminTool/", "Sources/Runtime/RaftCommandLine/",
-            "Sources/Simulation/RaftSimulateCommand/",
+            "Tests/Campaigns/RaftSimulateCommand/",
         ]
         for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
