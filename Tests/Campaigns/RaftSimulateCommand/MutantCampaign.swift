@@ -37,15 +37,16 @@ struct MutantOptions: ParsableArguments {
         }
         guard areBuilt else { throw ValidationError(Self.refusal) }
         guard baseSeeds > 0 else { throw ValidationError("--base-seeds \(baseSeeds) is not above zero") }
-        for wanted in mutant where DeclaredMutant.find(wanted) == nil {
+        let table = try MutantTable.read()
+        for wanted in mutant where table.find(wanted) == nil {
             throw ValidationError(
-                "--mutant \(wanted) does not exist; choose one of: \(DeclaredMutant.all.map { "\($0.number) \($0.name)" }.joined(separator: ", "))"
+                "--mutant \(wanted) does not exist; choose one of: \(table.all.map { "\($0.number) \($0.name)" }.joined(separator: ", "))"
             )
         }
     }
 
-    var chosen: [DeclaredMutant] {
-        DeclaredMutant.all.filter { mutant.isEmpty || mutant.contains($0.number) || mutant.contains($0.name) }
+    func chosen(from table: MutantTable) -> [DeclaredMutant] {
+        table.all.filter { mutant.isEmpty || mutant.contains($0.number) || mutant.contains($0.name) }
     }
 }
 
@@ -71,6 +72,7 @@ struct MutantRun: Sendable {
 /// its own.
 struct MutantCampaign {
     var options: MutantOptions
+    var table: MutantTable
     var range: Range<UInt64>
     var run: MutantRun
     var jobs: Int
@@ -84,7 +86,7 @@ struct MutantCampaign {
 
     private func search() throws -> Bool {
         var summary = MutantSummary(verdicts: [])
-        for mutant in options.chosen {
+        for mutant in options.chosen(from: table) {
             let trials = mutant.isSearched ? try (0..<options.baseSeeds).map { try search(mutant, base: $0) } : []
             let verdict = MutantVerdict(mutant, trials: trials)
             summary.verdicts.append(verdict)
@@ -143,7 +145,7 @@ struct MutantCampaign {
             kept.removeAll { $0.name == verdict.name }
             kept.append(KeptSeed(number: verdict.number, name: verdict.name, seed: kill.seed))
         }
-        let order = DeclaredMutant.all.map(\.name)
+        let order = table.all.map(\.name)
         let lines = order.compactMap { name in kept.first { $0.name == name }?.line }
         try lines.map { $0 + "\n" }.joined().write(toFile: options.keptSeeds, atomically: true, encoding: .utf8)
         warn("\(lines.count) seeds saved in \(options.keptSeeds)")
@@ -151,7 +153,7 @@ struct MutantCampaign {
 
     private func readKept() throws -> [KeptSeed] {
         try String(contentsOfFile: options.keptSeeds, encoding: .utf8).split(separator: "\n").map { line in
-            guard let kept = KeptSeed(line) else {
+            guard let kept = KeptSeed(line, in: table) else {
                 throw ValidationError("\(options.keptSeeds): \"\(line)\" is not a number, a name and a seed")
             }
             return kept
@@ -161,7 +163,7 @@ struct MutantCampaign {
     private func replay() throws -> Bool {
         let kept = try readKept()
         var isGood = true
-        for mutant in options.chosen where mutant.isSearched {
+        for mutant in options.chosen(from: table) where mutant.isSearched {
             guard let seed = kept.first(where: { $0.name == mutant.name })?.seed else {
                 say("\(mutant.number) \(mutant.name): no seed is saved; search for one with --keep")
                 isGood = false
@@ -198,10 +200,10 @@ struct MutantCampaign {
     /// Runs seeds in order until one detects the mutant, and reports it.
     ///
     /// Several seeds may run at the same time. The lowest one that detects the mutant is always among those reported.
-    static func runAsChild(_ mutant: String, _ seeds: Range<UInt64>, _ run: MutantRun, jobs: Int) async {
+    static func runAsChild(_ mutant: String, _ seeds: Range<UInt64>, _ run: MutantRun, jobs: Int) async throws {
         MutantSwitch.activate?(mutant)
         func say(_ line: TrialLine) { FileHandle.standardOutput.write(Data((line.text + "\n").utf8)) }
-        let features = DeclaredMutant.find(mutant)?.features ?? []
+        let features = try MutantTable.read().find(mutant)?.features ?? []
         var next = seeds.lowerBound
         var limit = seeds.upperBound
         await concurrently(jobs) { () -> UInt64? in

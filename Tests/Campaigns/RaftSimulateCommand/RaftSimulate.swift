@@ -157,12 +157,13 @@ struct RaftSimulate: AsyncParsableCommand {
         }
         let mutantRun = MutantRun(events: events, nodes: nodes, profile: profile)
         if let mutant = mutants.mutantChild {
-            return await MutantCampaign.runAsChild(mutant, try range(), mutantRun, jobs: jobs)
+            return try await MutantCampaign.runAsChild(mutant, try range(), mutantRun, jobs: jobs)
         }
         if mutants.mutants {
             let deadline = minutes.map { Date().addingTimeInterval($0 * 60) }
             let campaign = MutantCampaign(
-                options: mutants, range: try range(), run: mutantRun, jobs: jobs, deadline: deadline)
+                options: mutants, table: try .read(), range: try range(), run: mutantRun, jobs: jobs, deadline: deadline
+            )
             if try !campaign.start() { throw ExitCode(1) }
             return
         }

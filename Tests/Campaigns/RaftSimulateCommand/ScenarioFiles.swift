@@ -39,9 +39,10 @@ extension MutantOptions {
                 "--scenario, --seed, --crash-states and --bit-flips accept at most one --mutant, and neither --mutants, --kept nor --keep"
             )
         }
-        guard mutant.isEmpty || areBuilt else { throw ValidationError(Self.refusal) }
-        for wanted in mutant where !DeclaredMutant.all.contains(where: { $0.name == wanted }) {
-            throw ValidationError("--mutant \(wanted) does not exist; the patches in Tests/Data/Mutants have the names")
+        guard let wanted = mutant.first else { return }
+        guard areBuilt else { throw ValidationError(Self.refusal) }
+        guard try MutantTable.read().all.contains(where: { $0.name == wanted }) else {
+            throw ValidationError("--mutant \(wanted) does not exist; \(MutantTable.path) has the names")
         }
     }
 

@@ -34,11 +34,10 @@ struct MutantOptionsTests {
 
     @Test("A mutant can be chosen by number or name; by default all run")
     func chosen() throws {
-        #expect(
-            try options("--mutants", "--mutant", "4.2", "--mutant", "old-term-commit").chosen.map(\.number) == [
-                "1", "4.2",
-            ])
-        #expect(try options("--mutants").chosen.count > 50)
+        let table = try MutantTable.read()
+        let two = try options("--mutants", "--mutant", "4.2", "--mutant", "old-term-commit")
+        #expect(two.chosen(from: table).map(\.number) == ["1", "4.2"])
+        #expect(try options("--mutants").chosen(from: table).count > 50)
     }
 
     @Test("The campaign's seeds run with the same options as the command")

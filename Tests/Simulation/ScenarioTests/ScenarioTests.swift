@@ -98,10 +98,8 @@ struct ScenarioTests {
         }
         let names = lines.map { $0[0] } + Self.unnoticed.keys
         // Scenarios run single nodes with a plain state machine. The other rules have kept seeds.
-        let there = DeclaredMutant.all.filter {
-            $0.needs == nil && $0.profile != .application && !$0.profile.isCampaign
-        }.map(
-            \.name)
+        let table = try MutantTable(text: String(contentsOf: Repository.file(MutantTable.path), encoding: .utf8))
+        let there = table.all.filter { $0.profile != .application && !$0.profile.isCampaign }.map(\.name)
         #expect(names.sorted() == there.sorted())
     }
 }

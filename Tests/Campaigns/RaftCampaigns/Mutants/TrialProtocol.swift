@@ -72,9 +72,9 @@ package struct KeptSeed: Sendable, Hashable {
 
     package var line: String { "\(number)\t\(name)\t\(seed)" }
 
-    package init?(_ line: some StringProtocol) {
+    package init?(_ line: some StringProtocol, in table: MutantTable) {
         let parts = line.split(separator: "\t", omittingEmptySubsequences: false)
-        guard parts.count == 3, let seed = UInt64(parts[2]), let known = DeclaredMutant.find(String(parts[1])),
+        guard parts.count == 3, let seed = UInt64(parts[2]), let known = table.find(String(parts[1])),
             known.number == parts[0]
         else { return nil }
         self.init(number: known.number, name: known.name, seed: seed)

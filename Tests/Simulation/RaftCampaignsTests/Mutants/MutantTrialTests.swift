@@ -5,7 +5,8 @@ import Testing
 
 @Suite("The result of a mutant search", .heavy)
 struct MutantTrialTests {
-    private let mutant = DeclaredMutant.find("4.1")!
+    private let mutant = DeclaredMutant(
+        number: "4.1", name: "vote-for-any-log", profile: .swarm, features: [], scenario: nil, files: [])
 
     private func killed(_ count: Int, seed: UInt64, _ invariant: String = "I4") -> MutantTrial {
         MutantTrial(
@@ -39,17 +40,15 @@ struct MutantTrialTests {
         #expect(late.line == "4.1 vote-for-any-log: NOT KILLED when the time was up, 3 seeds")
     }
 
-    @Test("A mutant that does not exist yet counts neither as killed nor as a survivor")
-    func notThere() {
-        let waiting = DeclaredMutant.all.first { $0.needs != nil }
+    @Test("A mutant that a scenario notices counts neither as killed nor as a survivor")
+    func scenario() {
+        let scripted = DeclaredMutant(
+            number: "5", name: "other", profile: .swarm, features: [], scenario: "05-text", files: [])
         let summary = MutantSummary(
-            verdicts: [MutantVerdict(mutant, trials: [killed(7, seed: 6)])]
-                + (waiting.map { [MutantVerdict($0, trials: [])] } ?? []))
+            verdicts: [MutantVerdict(mutant, trials: [killed(7, seed: 6)]), MutantVerdict(scripted, trials: [])])
         #expect(summary.survivors.isEmpty)
         #expect(summary.medianSeeds == 7)
-        #expect(
-            summary.line
-                == "1 of 1 killed, 1 within 1000 seeds, median 7 seeds; \(waiting == nil ? 0 : 1) not there yet")
+        #expect(summary.line == "1 of 1 killed, 1 within 1000 seeds, median 7 seeds")
     }
 
     @Test("The summary names the survivors")
@@ -58,7 +57,7 @@ struct MutantTrialTests {
         let summary = MutantSummary(verdicts: [verdict])
         #expect(
             summary.line
-                == "0 of 1 killed, 0 within 1000 seeds, median – seeds; 0 not there yet; not killed: 4.1 vote-for-any-log"
+                == "0 of 1 killed, 0 within 1000 seeds, median – seeds; not killed: 4.1 vote-for-any-log"
         )
     }
 }

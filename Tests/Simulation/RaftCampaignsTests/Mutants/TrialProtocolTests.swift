@@ -45,14 +45,15 @@ struct TrialProtocolTests {
     }
 
     @Test("A recorded seed consists of the mutant's number, its name and the seed")
-    func kept() {
-        let kept = KeptSeed("4.1\tvote-for-any-log\t26")
+    func kept() throws {
+        let table = try MutantTable(text: "4.1\tvote-for-any-log\tswarm\t-\t-\tA.swift\tfault\tsource")
+        let kept = KeptSeed("4.1\tvote-for-any-log\t26", in: table)
         #expect(kept == KeptSeed(number: "4.1", name: "vote-for-any-log", seed: 26))
         #expect(kept?.line == "4.1\tvote-for-any-log\t26")
         for bad in [
             "4.2\tvote-for-any-log\t26", "4.1\tvote-for-any-log", "4.1\tvote-for-any-log\tx", "4.1 vote-for-any-log 26",
         ] {
-            #expect(KeptSeed(bad) == nil, "\(bad)")
+            #expect(KeptSeed(bad, in: table) == nil, "\(bad)")
         }
     }
 }
