@@ -123,6 +123,9 @@ package final class RunningProgram: @unchecked Sendable {
 }
 
 extension RaftProgram.Ending {
+    /// `errors` without the notice that a command prints if a busy machine has not answered within a second.
+    package var errorsWithoutWaiting: String { errors.replacing(/(?m)^raft: waiting for .*, at most .*\n/, with: "") }
+
     /// Whether the command may succeed later. One that asks every node exits with 1 if only some still catch up.
     package var isTemporary: Bool { [4, 5].contains(code) || (code == 1 && errors.contains("serves no clients")) }
 }

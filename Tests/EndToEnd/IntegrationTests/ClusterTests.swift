@@ -40,7 +40,7 @@ struct ClusterTests {
 
         let absent = try await cluster.run("get", "nothing")
         #expect(absent.code == 3)
-        #expect(absent.errors == "raft: key \"nothing\" does not exist\n")
+        #expect(absent.errorsWithoutWaiting == "raft: key \"nothing\" does not exist\n")
         #expect(absent.text == "")
 
         #expect(try await cluster.run("cas", "a", "--expect", "1", "2").code == 0)

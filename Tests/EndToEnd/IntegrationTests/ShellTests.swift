@@ -58,7 +58,7 @@ struct ShellTests {
             ("$RAFT" kv export; echo "code $?" >&2) | true
             """#)
         #expect(ending.text.hasSuffix(" set a 1\n"), "\(ending.text)")
-        #expect(ending.errors == "code 0\ncode 0\n" || ending.errors == "code 0\nexported 1 keys\ncode 0\n")
+        #expect(["code 0\ncode 0\n", "code 0\nexported 1 keys\ncode 0\n"].contains(ending.errorsWithoutWaiting))
     }
 
     @Test("A command that times out while connecting exits with its code and is never killed by a signal")

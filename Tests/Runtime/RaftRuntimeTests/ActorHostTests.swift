@@ -232,24 +232,26 @@ struct ActorHostTests {
 
     @Test("Once a host has begun to stop, an attempt that fails gives up nothing")
     func failureDuringStop() async throws {
-        let begun = AsyncStream.makeStream(of: Void.self)
+        let hasBegun = Locked(false)
+        let isRepeated = Locked(false)
         let closed = AsyncStream.makeStream(of: Void.self)
         try await host(Office.self) { host in
+            defer { closed.continuation.finish() }
             host.onEffect(of: Mailer.self) { _, _, _, _ in
-                begun.continuation.yield()
+                hasBegun.withLock { $0 = true }
                 for await _ in closed.stream {}
                 throw Unexpected("the mail client is closed")
             }
             try await host.actor(Mailer.self, "m").send(Mailer.Mail(), timeout: patience)
-            for await _ in begun.stream.prefix(1) {}
+            try await eventually("the effect begins") { hasBegun.withLock { $0 } }
             host.application.endEffects()
             closed.continuation.finish()
             // Long enough for the leader to give the effect up, if it would.
             try await Task.sleep(for: .milliseconds(500))
         }
         try await host(Office.self) { host in
-            host.onEffect(of: Mailer.self) { _, _, _, _ in begun.continuation.yield() }
-            #expect(await begun.stream.first { true } != nil)
+            host.onEffect(of: Mailer.self) { _, _, _, _ in isRepeated.withLock { $0 = true } }
+            try await eventually("the effect is repeated") { isRepeated.withLock { $0 } }
         }
     }
 

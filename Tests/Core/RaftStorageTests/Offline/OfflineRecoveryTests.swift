@@ -101,7 +101,7 @@ struct OfflineRecoveryTests {
 
     @Test("The new directory has the revocations of all compared members, wherever the recovery is interrupted")
     func comparedRevocations() throws {
-        for moment in 0... {
+        for moment in 0..<1000 {
             let disk = try Self.diskWithRevocations()
             let recovery = try Self.recovery(disk, comparing: ["/other"])
             disk.stop(afterChanges: moment)
@@ -112,8 +112,9 @@ struct OfflineRecoveryTests {
             Self.expectRevocations(disk, "after \(moment) changes")
             #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
             Self.expectRevocations(disk, "finished after \(moment) changes")
-            if hasEnded { break }
+            if hasEnded { return }
         }
+        Issue.record("the recovery never ended")
     }
 
     @Test("A recovery from data that was set aside has the revocations of its member")
