@@ -6,10 +6,12 @@ internal import RaftServer
 struct RaftCommand: RootCommand {
     static let configuration = CommandConfiguration(
         commandName: "raft",
-        abstract: "A replicated key-value store: server, client and certificate tools in one program.",
+        abstract: "Operate clusters of swift-raft, and run and use its key-value server.",
         discussion: """
             To try it, run `raft dev`: it starts a cluster of three nodes on this machine. Then, in another terminal, run \
             `raft put a 1 && raft get a`.
+
+            `raft --generate-completion-script SHELL` prints the completions for bash, zsh or fish.
 
             \(Failure.exitCodeHelp)
             """,
@@ -37,12 +39,18 @@ struct RaftCommand: RootCommand {
             EtcdFlags.hints(for: arguments, error: message, environment: Console.environment), to: message)
     }
 
-    /// Adds a hint to the error for a key or value that was parsed as an option, if the usage below the error has a key.
+    /// Adds a hint to the error for an unknown option, if the usage below the error has a key.
     static func explained(_ message: String) -> String {
         let end = message.firstIndex(of: "\n") ?? message.endIndex
-        let takesKey = ["<key>", "[<prefix>]"].contains { message[end...].contains($0) }
-        guard takesKey, message[..<end].contains("Unknown option '") else { return message }
-        return message[..<end] + "\nWrite a key or value that begins with - after --, as in: raft put -- KEY -VALUE"
-            + message[end...]
+        let error = message[..<end]
+        let usage = message[end...]
+        let takesKey = ["<key>", "[<prefix>]"].contains { usage.contains($0) }
+        guard takesKey, error.contains("Unknown option '") else { return message }
+        // `delete` and `watch` have this flag, so people expect it of the commands that read.
+        let hint =
+            error.contains("Unknown option '--prefix'")
+            ? "To read all keys with a prefix, run: raft range PREFIX"
+            : "Write a key or value that begins with - after --, as in: raft put -- KEY -VALUE"
+        return "\(error)\n\(hint)\(usage)"
     }
 }

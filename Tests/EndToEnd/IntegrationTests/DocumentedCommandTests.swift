@@ -101,7 +101,8 @@ struct DocumentedCommandTests {
                 isValue = false
                 continue
             }
-            if word == "--" { return nil }
+            // The parser answers the second itself, and leaves it out of its list of options.
+            if word == "--" || word == "--generate-completion-script" { return nil }
             if word.hasPrefix("-"), word.count > 1 {
                 let name = String(word.drop { $0 == "-" }.prefix { $0 != "=" })
                 // A number is a value.

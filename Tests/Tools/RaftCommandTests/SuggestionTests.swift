@@ -16,8 +16,28 @@ struct SuggestionTests {
     }
 
     @Test(
+        "Another program's word is answered with the command that does the job, not with one that is spelled alike",
+        arguments: [
+            ("del a", "delete"), ("set a 1", "put"), ("version", "--version"), ("ls", "range"),
+            ("backup", "snapshot save"), ("snapshot backup", "snapshot save"), ("restore", "snapshot restore"),
+            ("member rm 3", "member remove"), ("member ls", "member list"), ("cert renew", "cert rotate"),
+        ])
+    func synonyms(words: String, meant: String) {
+        let arguments = words.split(separator: " ").map(String.init)
+        #expect(Suggestion.line(for: arguments, of: RaftCommand.self) == "Did you mean `raft \(meant)`?")
+    }
+
+    @Test(
+        "A command without --prefix points to range",
+        arguments: ["get [<options>] <key>", "range [<options>] [<prefix>]"])
+    func prefix(usage: String) {
+        let text = RaftCommand.explained("Error: Unknown option '--prefix'\nUsage: raft \(usage)")
+        #expect(text.contains("raft range PREFIX\nUsage: ") && !text.contains("raft put"))
+    }
+
+    @Test(
         "Nothing is suggested for a right command, an option, or a word that resembles none",
-        arguments: [["get", "stauts"], ["--hepl"], ["frobnicate"], [], [""]])
+        arguments: [["get", "stauts"], ["--hepl"], ["frobnicate"], [], [""], ["cert", "del"]])
     func others(arguments: [String]) {
         #expect(Suggestion.line(for: arguments, of: RaftCommand.self) == nil)
     }
