@@ -101,6 +101,8 @@ struct BackupTests {
         try await eventually("node 1 has no leader any more") {
             try await cluster.require("status").contains("no leader")
         }
+        let status = try await cluster.run("status")
+        #expect(status.errorsWithoutWaiting.hasPrefix("raft: no leader; ") && status.text.hasPrefix("cluster "))
         #expect(try await health() == 4)
         #expect(try await health("--serving") == 0)
         try await cluster.stop(1)

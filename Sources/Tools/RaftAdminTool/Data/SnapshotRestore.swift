@@ -70,7 +70,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         if let warning = RecoveryPlan.warning(aboutCopiesIn: zoneCount) { Console.error(warning) }
         if (try? SavedSnapshot(backup.path).revocations())?.isEmpty == true {
             Console.error(
-                "\(backup.name) holds no revocations, like every backup before 0.7.0. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
+                "\(backup.name) holds no revocations. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
             )
         }
         if !drill, let label = try? SavedSnapshot(backup.path).label, label.isForeign(to: cluster) {

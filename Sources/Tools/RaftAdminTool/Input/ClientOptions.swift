@@ -49,7 +49,7 @@ package struct ClientOptions: ParsableArguments {
     /// - Parameters:
     ///   - saysWaiting: false prints no notice, for commands that wait by design or report their own progress.
     ///     They have the timeout for each call, and so do reads of keys, which may have many pages. Others have it once.
-    ///   - awaited: what the notice names; nil for the endpoints.
+    ///   - awaited: what the notice names; nil for the cluster. It names no address, because most may have answered.
     ///   - admitsRevoked: whether to connect to revoked members too, in order to give them their list.
     ///   - report: runs after `body`, also if that has failed, with some extra time.
     package func withAdmin<Result>(
@@ -69,7 +69,7 @@ package struct ClientOptions: ParsableArguments {
         let notice = Task { [timeout] in
             try await Task.sleep(for: .seconds(1))
             guard saysWaiting else { return }
-            let awaited = awaited ?? context.endpoints.joined(separator: ", ")
+            let awaited = awaited ?? "cluster \(context.cluster)"
             Console.error("waiting for \(awaited), at most \(timeout.duration.formatted)")
         }
         defer { notice.cancel() }
