@@ -200,6 +200,16 @@ struct ArgumentTests {
             #expect(type.map { RaftCommand.helpMessage(for: $0).contains("5 the outcome is unknown") } == true)
         }
     }
+
+    @Test(
+        "A command that can fail after it has changed some nodes does not promise that nothing changed",
+        arguments: ["revoke", "reload"])
+    func partialChanges(name: String) throws {
+        let cert = RaftCommand.configuration.subcommands.first { $0._commandName == "cert" }
+        let command = try #require(cert?.configuration.subcommands.first { $0._commandName == name })
+        let help = RaftCommand.helpMessage(for: command, columns: 200)
+        #expect(help.contains(/\n  4 .*did not answer/) && !help.contains("nothing changed"))
+    }
 }
 
 @Suite("Exit codes")

@@ -3,10 +3,16 @@ struct CertReload: AsyncParsableCommand {
         commandName: "reload",
         abstract: "Make every node reload its certificates and revocation lists, and print the results.",
         discussion: """
-            Nodes also reload automatically when the files change. The exit code is 1 if a node could not use a file, \
-            and 4 if a node did not answer.
+            Nodes also reload automatically when the files change.
 
-            \(Failure.exitCodeHelp)
+            Exit codes. The other nodes have reloaded their files, even if one has not:
+              0 every node has reloaded its files
+              1 a node could not use a file
+              2 wrong usage
+              4 a node did not answer
+              5 it is unknown whether a node has reloaded its files
+              6 not authorised
+              7 success, but the result could not be written
             """)
 
     @OptionGroup var options: ClientOptions

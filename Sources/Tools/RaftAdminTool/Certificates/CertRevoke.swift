@@ -11,10 +11,17 @@ struct CertRevoke: AsyncParsableCommand {
               raft cert revoke --name admin/ops --earlier --context .
 
             With --context it asks the members first. If the list would shut out some that `raft member may-stop` would not let \
-            stop, it changes nothing and exits with 1. The exit code is 4 if a member did not answer; unless it is revoked, it gets \
-            the list from the others when it returns. If none answers, the list is only written.
+            stop, it changes nothing. A member that does not answer gets the list from the others when it returns, unless it is revoked.
 
-            \(Failure.exitCodeHelp)
+            Exit codes. Once the command has printed the list, the revocation is final, whatever the code:
+              0 the list is written; with --context, every member has it too
+              1 refused; or a member could not store the list, or a certificate of another authority stays valid
+              2 wrong usage
+              3 there is no certificate of that holder
+              4 some members did not answer; if none did, the list is only written, so run the command again
+              5 it is unknown whether a member has the list; run the command again
+              6 not authorised
+              7 the list is written, but the result could not be printed
             """)
 
     @Argument(
