@@ -3,31 +3,10 @@ internal import Raft
 
 /// The format of the files in a data directory. All numbers are little-endian, all checksums are CRC-32C.
 ///
-///     DIR/identity                        cluster, node and incarnation, as text; see ``Identity``
-///     DIR/lock                            locked while a process uses the directory; holds its process id
-///     DIR/vote                            term and vote, twice; see ``VoteFile``
-///     DIR/log/0000000000000001.segment    the log's segments, numbered in hexadecimal without gaps; the first is 1
-///                                         until it is purged
-///     DIR/snapshots/….snapshot            see ``SnapshotFile``
-///     DIR/peers                           the known incarnation of each other member; see ``PeerFile``
-///     DIR/unfinished                      exists while a recovery or restore into this directory is incomplete
-///     DIR/recovered                       names the directory that the cluster was recovered into; this one must never
-///                                         be used again
-///     DIR/log/prepare.tmp                 the next segment, while it is being zero-filled
-///     DIR/log/….segment.OFFSET.broken     remains of a write that a crash cut short, kept for inspection
-///
-/// Other names are ignored and never removed.
+/// docs/reference/formats.md lists the files, and has the bytes of segments and frames, because outside tools may read
+/// them. This comment gives the reasons.
 ///
 /// ## A segment
-///
-///     offset  0  u64  "RAFTSEG1"
-///             8  u32  CRC of bytes 12 ..< 48
-///            12  u32  format version, 1
-///            16  u64  the segment's number
-///            24  u64  the directory's incarnation
-///            32  u64  the file's size when it was created
-///            40  u64  zero
-///            48       zeros up to 512, where the frames begin
 ///
 /// Everything after the header is zero, durably, before the first frame is written. Bytes that are not zero are never
 /// overwritten with other ones. A segment gets its name once it is complete, so a named segment with a bad header is
@@ -39,29 +18,6 @@ internal import Raft
 /// entries. A truncation and the entries that replace the old tail are thus one frame, which survives a crash
 /// completely or not at all. (With two frames in one write, a crash could keep the second without the first, which
 /// looks like damage in the middle of the log.)
-///
-///     offset  0  u32  "RFRM"
-///             4  u32  CRC of bytes 8 ..< 72, seeded by the segment
-///             8  u64  the segment's number
-///            16  u64  sequence: 1, 2, 3, … through all segments
-///            24  u64  keep through: index of the last entry that the log keeps before this frame's entries
-///            32  u64  keep through: its term
-///            40  u64  where the previous frame ends, in this segment or, for a segment's first frame, in the previous
-///                     segment (512 for the very first frame); anything after that offset there is ignored
-///            48  u32  chain before: the chain of the previous frame (0 for the very first)
-///            52  u32  payload length
-///            56  u32  chain: CRC of chain before and payload, seeded by the segment
-///            60  u32  group, 0
-///            64  u8   frame version, 1
-///            65  u8   flags; 1: at least one 512-byte sector that lies entirely in the payload is all zero
-///                            2: reset: the whole log is discarded and continues after *keep through*, an entry that
-///                               it need not have held: a snapshot ends there
-///            66  u16  zero
-///            68  u32  zero
-///            72       payload: entry records, as they are in memory and on the wire
-///                     zeros up to a multiple of 8
-///                u32  "DONE"
-///                u32  chain
 ///
 /// A segment's seed is the CRC of incarnation and segment number. A frame is therefore valid only in the segment it was
 /// written for, and no client can guess bytes that would pass for a frame. The *keep through* of a segment's first

@@ -1,4 +1,5 @@
-/// Marks the snapshots that one build of a program writes, in bits of ``SnapshotID/number`` that are otherwise random.
+/// Marks the snapshots that one build of a program writes, in the low 24 bits of ``SnapshotID/number``, which is
+/// otherwise random.
 ///
 /// So the mark needs no format, and goes with the snapshot to other members. One foreign snapshot in 16 million has it by chance.
 struct ProgramStamp: Sendable {

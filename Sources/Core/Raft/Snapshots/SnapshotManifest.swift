@@ -77,13 +77,8 @@ extension SnapshotManifest {
     /// Version 1 is for snapshots without client sessions; version 2 adds the number of their bytes.
     private static let versions: (plain: UInt8, withSessions: UInt8) = (1, 2)
 
-    /// Encodes the manifest. The bytes are the same on every machine, on the wire and at the end of a snapshot file
-    /// (little-endian):
-    ///
-    ///     u8 version, 1 or 2 · u64 builder · u64 number · u64 term, u64 index of the last entry ·
-    ///     u64 term, u64 index of the configuration entry · u8 1 if a bootstrap follows, else 0 · u64 bootstrap ·
-    ///     u64 bytes of state · u32 their checksum · in version 2: u64 bytes of sessions, above 0 ·
-    ///     the configuration, as in its entry
+    /// Encodes the manifest. The bytes are the same on every machine, on the wire and at the end of a snapshot file.
+    /// docs/reference/formats.md has their layout.
     public var encoded: [UInt8] {
         var bytes: [UInt8] = [sessionBytes == 0 ? Self.versions.plain : Self.versions.withSessions]
         bytes.put(id.builder.rawValue)

@@ -2,6 +2,9 @@ public import Raft
 
 /// Remembers the incarnations of the other members in one small file of the data directory. The file is always replaced
 /// as a whole.
+///
+/// The file has the text lines `swift-raft peers`, `ID INCARNATION` for each known member, and `checksum`. The line for
+/// id 0 has the history id.
 public final class PeerFile: PeerMemory {
     private let path: String
     private let fileSystem: any FileSystem

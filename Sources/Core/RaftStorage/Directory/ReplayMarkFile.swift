@@ -1,6 +1,12 @@
 package import Raft
 
 /// The file `applied` in a data directory. If it is lost or damaged, the next start does not check its replay.
+///
+///     "RAFTAPL1" · u64 incarnation · u64 term, u64 index of the entry · u32 version · the build ·
+///     for each field of the state: its path, u64 hash · u32 CRC
+///
+/// Texts begin with a u32 length. In place of a hash, the field `(origin)` has the index after which that build has
+/// applied every entry itself.
 package final class ReplayMarkFile: Sendable {
     /// Another way to hash needs another title.
     private static let title = Array("RAFTAPL1".utf8)

@@ -3,6 +3,9 @@ package import Raft
 /// The files `served` and `outvoted` in a data directory, which tell a start when the node may serve.
 ///
 /// Without `served`, the floor is the end of the log. So while the log is whole, its loss can only make a node wait longer.
+///
+/// `served` is one line with the last applied index, the log's end as `INDEX@TERM`, and a checksum. It is written at a
+/// normal stop, or if the state was ahead of the log. `outvoted` is empty.
 package struct ServingMarks: Sendable {
     private let directory: String
     private let fileSystem: any FileSystem

@@ -2,6 +2,8 @@ public import Raft
 
 /// The entries that an operator chose to skip (`Configuration.skippedEntries`). They are stored next to the log in
 /// one small text file, which is always replaced as a whole.
+///
+/// The file has the lines `swift-raft skipped entries`, `INDEX@TERM` for each entry, and `checksum`.
 enum SkippedEntries {
     private static let title = "swift-raft skipped entries"
     private static let checksumName = "checksum "

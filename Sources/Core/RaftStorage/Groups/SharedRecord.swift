@@ -27,6 +27,11 @@ package struct ReplicaHeader: Sendable {
 }
 
 /// One entry of a ``SharedLog``. Its payload is a kind, the incarnation of the replica, and the fields below.
+///
+/// The kind is a u8, and the incarnation a u64. The kinds are 1 header, 2 term and vote, 3 truncate, 4 append, 5 purge,
+/// 6 reset, 7 peer, 8 copy, 9 tombstone and 10 note.
+///
+/// If a group has two replicas in the log, the one whose entries begin later has replaced the other in a recovery.
 struct SharedRecord: Sendable {
     enum Content: Sendable {
         /// Begins a replica, or repeats its state so that earlier records can go.

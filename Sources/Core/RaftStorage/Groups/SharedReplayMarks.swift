@@ -1,6 +1,6 @@
 package import Raft
 
-/// The file `applied` of a host: a ``ReplayMarkFile`` for each replica, behind its length.
+/// The file `applied` of a host: a ``ReplayMarkFile`` for each replica, behind its u32 length.
 package final class SharedReplayMarks: Sendable {
     private let path: String
     private let fileSystem: any FileSystem

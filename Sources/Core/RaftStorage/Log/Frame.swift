@@ -1,6 +1,6 @@
 internal import Raft
 
-/// The header of a frame; see ``Format``.
+/// The header of a frame; see ``Format``. docs/reference/formats.md has the layout.
 struct FrameHeader: Hashable {
     static let size = 72
     static let trailerSize = 8

@@ -2,6 +2,15 @@ package import Raft
 
 /// A recovery that an operator has confirmed, but that only the program with the state machine can carry out. It stands in
 /// the file `<directory>.recover` beside the new data directory, until a start on that directory has done it.
+///
+/// The file begins with the line `swift-raft recovery` and a line with the survivor's directory. These lines follow as
+/// needed:
+///
+///     ADDRESS                 the node's new address
+///     compare DIR             for each copy that fills the survivor's gaps
+///     accept loss
+///     floor INDEX             always together with the next line
+///     supersede source ID…    `drill` or `-` replaces `source` if the survivor's own generation is not superseded
 package struct RecoveryOrder {
     private static let title = "swift-raft recovery"
     private static let copyMark = "compare "

@@ -1,8 +1,6 @@
 internal import Raft
 
-/// The time and the cluster of a backup, behind its snapshot.
-///
-///     zeros up to a multiple of 512 bytes · u40 seconds since 1970 · 23 bytes of the name · u32 CRC of these 28 bytes
+/// The time and the cluster of a backup, behind its snapshot. docs/reference/formats.md has the layout.
 ///
 /// It takes the place of the hash that `etcdctl snapshot save` appends, which every release since 0.3.0 skips.
 package struct BackupLabel: Hashable, Sendable {

@@ -1,8 +1,7 @@
 internal import Raft
 
 /// The revocations that a member knew when it made a backup. They stand between the snapshot and its ``BackupLabel``.
-///
-///     the lists · the serials · u32 length of the lists · u32 CRC of all that · u64 length of all that · "RAFTREVO"
+/// docs/reference/formats.md has the layout.
 ///
 /// Without revocations there is no such section, so that releases before 0.7.0 can read the backup.
 package struct BackupRevocations: Hashable, Sendable {

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// The file `manifest` in a data directory: the incarnation, the manifest of the newest snapshot, and a checksum of both.
+/// The file `manifest` in a data directory: the u64 incarnation, the newest snapshot's manifest, and a u32 CRC of both.
 ///
 /// After a purge, only a snapshot says who the members are. With this copy, a node whose state is whole starts without one.
 /// It is no more than that, so a failure to write or read it is ignored.

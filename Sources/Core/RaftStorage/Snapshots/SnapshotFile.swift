@@ -6,17 +6,7 @@ internal import Raft
 ///     DIR/snapshots/own.tmp, leader.tmp                  being built, being received; a start removes them
 ///     DIR/snapshots/….snapshot.broken                    damaged or not trusted; kept for inspection
 ///
-///     offset 0  u64  "RAFTSNAP"
-///            8  u32  format version, 1
-///           12  u32  zero
-///           16       the state in chunks of 64 KiB, the last one shorter; each is
-///                      u32  CRC of the chunk's number (u64) and its bytes
-///                      u32  how many bytes
-///                           bytes
-///                    the manifest, see `SnapshotManifest.encoded`
-///               u32  its length
-///               u32  its CRC
-///               u64  "SNAPDONE"
+/// Backups have the same format, so docs/reference/formats.md has the bytes.
 enum SnapshotFile {
     static let magic: UInt64 = 0x5041_4E53_5446_4152  // "RAFTSNAP"
     static let trailerMagic: UInt64 = 0x454E_4F44_5041_4E53  // "SNAPDONE"

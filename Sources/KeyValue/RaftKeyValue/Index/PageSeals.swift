@@ -5,6 +5,9 @@ internal import RaftPlatform
 /// The file with a checksum and a count of rows for each page of the index.
 ///
 /// They are kept apart from the pages, because an older version of a page would bring its own valid checksum.
+///
+/// Each page has 16 bytes: the u32 CRC of its used bytes, a u32 state (see `layout.h` in CIndexPages), and the u64
+/// count of the rows in and below it. The two meta pages have the transaction's id in place of the count.
 final class PageSeals {
     /// Release 0.3.0 changes the index without its seals. But first it deletes all record files that it does not know.
     static let name = "pages" + RecordFiles.suffix

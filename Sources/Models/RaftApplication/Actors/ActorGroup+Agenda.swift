@@ -65,7 +65,7 @@ extension ActorGroup.Timer {
             birth: try fields.decode(UInt64.self, forKey: .birth), value: try type.timer(in: fields))
     }
 
-    /// Writes `{kind: {id, birth, value}}`.
+    /// Writes `{kind: {id, birth, value}}`. An effect has the same form without the birth.
     public func encode(to encoder: any Encoder) throws {
         var fields = try encoder.fields(kind, id.text, value)
         try fields.encode(birth, forKey: .birth)

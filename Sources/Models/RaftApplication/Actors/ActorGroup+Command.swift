@@ -64,6 +64,8 @@ extension ActorGroup {
     }
 
     /// The reply to any message. It has the bytes of the reply alone.
+    ///
+    /// They are its CBOR, or nothing for `Void`. If the key was used for another message, they are FF FF and a text.
     public struct Output: ReplicatedOutput {
         fileprivate let content: ActorHandler.Reply
 

@@ -94,6 +94,12 @@ public struct ActorGroup<Service: ActorService>: Application, Sendable {
 
     public static var makesSnapshots: Bool { true }
 
+    /// Begins the state in a snapshot. Pages have up to 256 actors, and are in the order of kinds and ids.
+    ///
+    ///     state  "RAFTACT1" · u32 index of the group · u32 number of groups · pages
+    ///     page   u32 length and text of the kind · u64 length and CBOR of a `SavedPage`
+    ///
+    /// After a migration, the first page has the kind `(migrated)`, and holds only the u32 version of that migration.
     private static var header: [UInt8] { Array("RAFTACT1".utf8) }
 
     /// Stands in the place of a kind, with ``migratedVersion`` as its page.

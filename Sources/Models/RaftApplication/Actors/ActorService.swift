@@ -61,6 +61,8 @@ extension ActorService {
     }
 }
 
+/// Returns mix(FNV-1a of the kind, FNV-1a of the id) mod `groupCount`, computed in 64 bits with `StableHash`.
+///
 /// Stored data depends on this function; another one needs other names for the groups.
 func groupOfActor(_ kind: String, _ id: String, among groupCount: Int) -> Int {
     Int(hashOfActor(kind, id) % UInt64(groupCount))

@@ -2,6 +2,8 @@ internal import Raft
 internal import RaftCodable
 
 /// A part of a snapshot, the CBOR `{births, ids, states}`, and where each actor is in it.
+///
+/// An actor's birth is the index of the entry that created it.
 final class SavedPage: Sendable {
     static let capacity = 256
 

@@ -1,6 +1,9 @@
 internal import Raft
 
 /// A message from one actor to another, as outboxes and entries hold it.
+///
+///     u8 (1 message, 2 reply, 3 returned) · u32 version · texts: kind and id of the sender and of the receiver, and
+///     the name · u32 length and `note` · CBOR of the message · a `MessageHistory`, if the first byte has bit 128
 struct AddressedMessage: Sendable {
     enum Purpose: UInt8 {
         case message = 1

@@ -1,6 +1,14 @@
 internal import Raft
 
-// The stored forms of routes, positions, acknowledgements and records: see docs/reference/formats.md.
+// The stored forms of routes, positions, acknowledgements and records.
+//
+//     route            u8 index of the sending group · u8 index of the receiving group
+//     position         u64 term, u64 index of the sending entry · u64 count
+//     key              u64 index of the sending entry · u64 hash of sender and receiver · u32 count
+//     sent message     route · u64 term, u64 index, i64 time of the sending entry · u32 length and message
+//     text             u16 length · bytes
+//
+// Hosts also send acknowledgements to each other, so docs/reference/formats.md has their layout.
 
 extension [UInt8] {
     mutating func put(_ route: MessageRoute) {

@@ -1,6 +1,19 @@
 internal import Raft
 
 /// An entry for messages between actors.
+///
+/// These bytes follow the envelope of a `HostedCommand`. DeliveryCoding.swift has the layout of their fields.
+///
+///     delivery      u8 flags · route · acknowledgement of the message before it · u64 term, u64 index ·
+///                   with flag 2: the text of the refusal · an `AddressedMessage`
+///     confirmation  u8 128 · a route and a position for each receiver
+///     retry, drop   u8 129, u8 130
+///     record        u8 131 · the key after which it begins · its last key · sent messages
+///     order         u8 132 · u8 (1 retry, 2 drop, 3 suspend) ·
+///                   u8 (1 all, 2 held replies, 3 undelivered, 4 the position that follows)
+///
+/// The flags are 1 oldest, 2 refused, 4 passed over, 8 takes over, 16 held and 32 parked. The delivery of a parked
+/// message has that message's id as its position, and its route is zero.
 enum DeliveryEntry: Sendable {
     struct Confirmation: Equatable, Sendable {
         let route: MessageRoute

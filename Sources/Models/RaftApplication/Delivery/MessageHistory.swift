@@ -3,6 +3,8 @@ internal import Raft
 /// What a message between actors says about earlier messages. Groups write it from cluster version 5 on.
 ///
 /// It follows the other fields of an ``AddressedMessage``, so that it can be removed for a group with an earlier version.
+///
+///     the message that was returned, if any · u64 `sentAt` · u64 `causedAt` · u32 length of the returned message
 struct MessageHistory: Equatable, Sendable {
     /// The entry that first sent the message. Zero as long as the message's position on its route names that entry.
     var sentAt = LogIndex.zero

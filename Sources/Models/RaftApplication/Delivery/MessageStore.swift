@@ -223,6 +223,11 @@ struct MessageStore: Sendable {
     private static let loggedFormMark: Int64 = -2
 
     /// All but the ``progress``.
+    ///
+    ///     once messages are logged or parked: i64 -2 · the last logged key ·
+    ///         u64 count of (key, u64 hash of the sender, sent message) · u32 round · u64 count of `ParkedMessage`
+    ///     i64 first version, or -1 · for each message in an outbox: u64 term, u64 index, u32 length and message ·
+    ///     for each kept reply: u8 group, u32 length and message
     var encodedMessages: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(64 + 20 * count + byteCount)

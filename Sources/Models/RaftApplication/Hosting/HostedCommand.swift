@@ -67,6 +67,14 @@ enum Envelope {
 }
 
 /// An entry of a ``HostedApplication``.
+///
+/// Times are nanoseconds since 1970. An entry without the prefix dates from when the program was a plain state machine.
+///
+///     command   FE 52 41 FE · u8 1 · i64 time · u16 length and text of the caller · the command
+///     upkeep    FE 52 41 FE · u8 2 · i64 time · u64 index and u32 number of each effect that is done, which an
+///               `EffectNote` may follow
+///     repair    FE 52 41 FE · u8 16 · i64 time · CBOR of an `AgendaRepair`
+///     messages  FE 52 41 FE · u8 17 · i64 time · a `DeliveryEntry`
 public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     enum Content {
         /// As the state machine wrote it before it became an application.

@@ -1,10 +1,21 @@
 internal import Raft
 internal import RaftCodable
 
-/// What stands before the application's own bytes in a snapshot: see docs/reference/formats.md.
+/// What stands before the application's own bytes in a snapshot.
 ///
 /// From cluster version 5 on, keys and timers have sections of their own, which consist of the bytes of their pages. Below it,
 /// they are encoded anew for each snapshot: keys after the messages, and timers in the agenda.
+///
+/// The sections have this order, and the first three are left out if they would be empty. A snapshot without any
+/// section dates from when the program was a plain state machine.
+///
+///     "RAFTMSG1" · u64 length and bytes of each: the `DeliveryProgress`, the `MessageStore`, the `NamedKeys`
+///     "RAFTKEY1" · u64 length · a `KeyRecord` for each key; the named keys above are then empty
+///     "RAFTTIM1" · u64 length · a `TimerRow` for each timer, in the order in which they fire
+///     "RAFTAPP1" · u64 length · CBOR of the time, the timers (none after "RAFTTIM1") and the effects
+///
+/// From cluster version 6 on, that CBOR may have `effectOffsets`: for each effect, its position among the requests
+/// minus its number.
 enum SavedContext<Machine: Application> {
     private struct Agenda: Codable {
         var time: Int64

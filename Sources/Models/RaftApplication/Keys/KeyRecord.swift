@@ -1,6 +1,13 @@
 internal import Raft
 
 /// An idempotency key and the reply to its message. It has the same bytes in memory and in a snapshot.
+///
+///     16 bytes of the name's `KeyHash` · u64 digest of the message · i64 expiry · u32 length and name ·
+///     u32 length and reply
+///
+/// The name is four texts, each with a u16 length: the caller, the kind, the id and the key. The digest is mix(FNV-1a
+/// of the message's name, the `CodedValue` digest of the message). For a key that was stored below cluster version 5,
+/// the second argument is the FNV-1a of the message's CBOR.
 struct KeyRecord {
     /// The hash, the digest, the expiry and two lengths.
     private static let headerSize = 40

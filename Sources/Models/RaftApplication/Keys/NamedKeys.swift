@@ -1,6 +1,10 @@
 internal import Raft
 
 /// The form that idempotency keys have in snapshots below cluster version 5, which release 0.5.0 reads and writes.
+///
+/// The keys are in the order of their names. Each has the fields of a `KeyRecord`, without the hash:
+///
+///     u32 length and name · u64 digest of the message · u32 length and reply · i64 expiry
 enum NamedKeys {
     /// - Parameter log: All its keys must have names.
     static func encode(_ log: KeyLog) throws(RaftError) -> [UInt8] {

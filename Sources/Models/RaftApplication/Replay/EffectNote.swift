@@ -5,6 +5,12 @@ internal import RaftCodable
 /// is only a position, so such a program would forget the wrong effect and run the finished one again.
 ///
 /// Each note has the form of an id that no effect has, so 0.3.0 ignores it. It changes nothing for the leader's own program.
+///
+/// The two highest bits of the id's index give the kind of the note:
+///
+///     kind  rest of the index     number
+///     2     an entry              a count: this entry and that many before it have no effect left
+///     3     a hash of the effect  a hash of its case; bit 0 is set if its entry has no equal effect
 enum EffectNote {
     /// These entries have no effect left.
     case settled(ClosedRange<UInt64>)

@@ -4,6 +4,11 @@ internal import RaftCodable
 /// One timer that is set, as a value, as the bytes of a snapshot, or as both.
 ///
 /// Only its methods are generic, so that moving and searching rows needs no knowledge of the program's types.
+///
+///     i64 due time · u64 owner · u64 digest · u32 length and CBOR of the timer
+///
+/// The owner is the birth of the timer's actor, or 0. Only the build that wrote the snapshot relies on the owner and
+/// the digest. A held timer has the due time 2^63 − 2, or 2^63 − 3 after a trap.
 struct TimerRow: Sendable {
     /// Timers fire in this order.
     struct Place: Comparable {

@@ -39,6 +39,9 @@ package struct RevokedSerials: Equatable, Sendable {
 
 // On disk, each line has a checksum, an authority and some of its serial numbers. So files can be joined, and damage neither
 // spreads to other lines nor revokes another certificate.
+//
+// All are in hex: the 64-bit FNV-1a hash of the rest of the line, the SHA-256 hash of the authority's public key, and
+// up to 16 serial numbers.
 extension RevokedSerials {
     private static let serialsPerLine = 16
 

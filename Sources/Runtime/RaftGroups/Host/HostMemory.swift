@@ -1,9 +1,37 @@
 internal import Raft
 internal import RaftStorage
 
-/// What a host remembers besides its replicas, as notes in its log. docs/reference/formats.md lists them.
+/// What a host remembers besides its replicas, as notes in its log.
 ///
 /// 0.3.0 refuses a log with notes, so during an upgrade they are only in memory, until ``makeDurable()``.
+///
+/// A note is a key and a value. The value is a u32 count, that many u64, and then any bytes. An empty value removes the
+/// key.
+///
+///     format                  only the byte 4
+///     ended NAME              the generations of the group that its tombstone ends
+///     claim NAME              while hosts agree on a new group: the promised and the accepted ballot; the accepted
+///                             first configuration
+///     founding                1 while this host creates the groups of a new service of actors
+///     first start             1 if that start had `bootstrap`, and the ids that it listed; their addresses, one in
+///                             each line. Kept until a host of actors has groups
+///     deleted NAME            1 for a group that another host has reported as deleted
+///     retired                 1 once this host is retired
+///     retired ID              the directory id of another host that is retired; kept until that host reports its
+///                             retirement itself
+///     restored                the generation of restored hosts, and the ids that it supersedes
+///     saved NAME              1 for a group of other hosts that was in this host's last backup
+///     drill ID                1; the address of that host in the restore of a drill
+///     roll                    the hosts at the last backup for which all of them answered
+///     move NAME               the generation, the source and the other voters of a move to this host
+///     generation INCARNATION  the generation of a replica that is not a founder
+///     host ID                 whether the program lists it; for each directory that it has had, the id, the run, the
+///                             last record at its start and the last durable record; its address
+///     damaged INCARNATION     only the byte 1: the replica has lost records, and must not run. The log writes it, even
+///                             while the cluster version is held back, and the replica's tombstone removes it
+///     outvoted INCARNATION    1 while the state of that replica waits to be replaced
+///     disk                    after a start from an old copy, the directory's new id
+///     outdated INCARNATION    after such a start, 1 for each replica that must not run
 final class HostMemory {
     /// Another host that this one has met.
     struct MetHost: Equatable {

@@ -1,6 +1,6 @@
 /// The fixed groups of a service of actors, which the hosts create and place by themselves.
 ///
-/// Each name has the number of groups, so logs, backups and every call record it.
+/// Each name, `actors-I-of-N`, has the number of groups, so logs, backups and every call record it.
 package struct GroupLayout: Sendable {
     package let names: [String]
     let replicaCount: Int

@@ -3,6 +3,8 @@
 // Releases have stored these facts in places that older ones already kept and passed on:
 //
 // - A configuration lists its superseded generations, and where its own begins, as removed members with ids that no node has.
+//   The incarnation field of 2^64 − 2 holds a superseded generation. That of 2^64 − 3 holds the server's first log
+//   index after a restore, and that of 2^64 − 4 the same after a recovery.
 // - An attempt above 1 is one more superseded generation, with a mark in its upper bits.
 // - The id of a drill has a mark in its last digits.
 //

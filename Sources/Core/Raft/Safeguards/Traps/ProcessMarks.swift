@@ -1,4 +1,12 @@
 /// The memory that a process leaves for the next one: the ``ApplyMarks``, the ``AppliedMarks`` and the ``ScopeMarks``.
+///
+/// It is the file `applying`, which is mapped into memory and never synced. Its parts follow each other:
+///
+///     64 slots of 256 bytes   the commands that are being applied: u64 index, u64 term, u8 length and name of the
+///                             cluster or group; the last byte is 1 after a trap. The last slot has the machine's boot
+///                             id at byte 8
+///     4096 slots of 16 bytes  u64 hash of a name, u64 highest index applied under it; valid only with that boot id
+///     256 slots of 1 KiB      the running effects, and why the process has ended
 package struct ProcessMarks: Sendable {
     package static let byteCount = scopesOffset + ScopeMarks.byteCount
     private static let scopesOffset = ApplyMarks.byteCount + AppliedMarks.byteCount

@@ -101,6 +101,11 @@ package struct Trap: Hashable, Sendable {
 
     private static let header = Array("RAFTHLD1".utf8)
 
+    /// Encodes the file `held`.
+    ///
+    ///     "RAFTHLD1" · the records · u64 FNV-1a of all that
+    ///     record: u64 number · cluster · build · subject · u8 state · u8 standing, 0 without a place ·
+    ///             with a place: the entry, u64 incarnation
     package static func encode(_ traps: [Trap]) -> [UInt8] {
         var bytes = header
         for trap in traps {

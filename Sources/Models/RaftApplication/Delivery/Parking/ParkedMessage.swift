@@ -1,6 +1,8 @@
 internal import Raft
 
 /// A message that has reached the group of its receiver, and is not applied yet.
+///
+///     position · u8 (1 queued, 2 left out, 3 suspended, 4 undelivered) · text of the reason · u32 length and message
 struct ParkedMessage: Sendable {
     enum State: UInt8 {
         /// The leader delivers it as soon as it is not held, and those before it are delivered.
