@@ -2,6 +2,10 @@
 ///
 /// Without such callers a follower saves work in two ways: it learns of commits later (``NoticeWaiver``), and it applies
 /// them later (``ApplyDelay``).
+///
+/// Watches, `changes`, `statuses`, and waits for a state, a status or an index count as waiting, and so do recent reads
+/// that ask no leader. The key-value server and a plain state machine may act on each command, so they always count as
+/// waiting, as does a node of a `TestCluster`.
 package final class CommitWaiters: Sendable {
     /// Nil if the node may have waiters that it does not know.
     private let rules: Locked<CommitWaiterRules>?

@@ -1,6 +1,9 @@
 internal import Raft
 
 /// The time of one node while it leads, for any thread.
+///
+/// If a leader stalls during its election, its time can be late by the length of that stall, until a heartbeat is
+/// answered.
 final class NodeTime: CommandClock {
     struct Reading {
         /// The time for an entry.

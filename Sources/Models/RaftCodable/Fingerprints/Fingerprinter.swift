@@ -4,6 +4,9 @@ package import Raft
 ///
 /// Each field has the sum of the hashes of its values, each mixed with its place in the collections around it. So the sum
 /// depends neither on the order of a dictionary, nor on the other fields.
+///
+/// Fields deeper than 16 levels are left out. A value has no fingerprint if its samples have more than a million values
+/// or 4,096 paths of fields.
 package final class Fingerprinter {
     /// About how many elements of a collection are looked at, including those of the collections in it.
     static let sampleCount = 8192

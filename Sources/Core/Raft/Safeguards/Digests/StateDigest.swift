@@ -6,6 +6,10 @@ public struct StateDigest: Hashable, Sendable {
     public var value: UInt64
     /// 0 for the state machine's own digest. Otherwise the node has taken it from a `Codable` state, and this number
     /// stands for the programs that compute it alike. Only digests of one scope can be compared.
+    ///
+    /// Members of one release always have the same scope. A release has its own if it sets `acceptsChangedReplay`, or
+    /// if it adds, removes or renames an array or a nested value in a type that also has a set or dictionary. Its
+    /// states are then compared only after its rollout.
     package var scope: UInt32 = 0
     public init(index: LogIndex, value: UInt64) {
         self.index = index

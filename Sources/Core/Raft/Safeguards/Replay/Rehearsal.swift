@@ -4,6 +4,11 @@ package import Logging
 ///
 /// It works on states of its own, and writes nothing. Nor does it record a trap: that ends the process during its start, and
 /// is no reason to pass over an entry that the earlier build has applied.
+///
+/// It replays the entries that the earlier build has applied and that are still in the log, even after a clean stop.
+/// Only those after the newest snapshot are replayed for a plain state machine, for the hosts of `dev`, and in a
+/// rollback to a lower version or to a build that has trapped. The same holds for an application on a single node that
+/// is not `Codable` or holds objects.
 package struct Rehearsal<Machine: StateMachine> {
     private let replay: TrialReplay
     private var settings: Configuration

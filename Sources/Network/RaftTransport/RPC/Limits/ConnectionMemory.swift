@@ -1,4 +1,8 @@
 /// The part of one client's connection in the ``MemoryAccount``, and how long that client may leave it unused.
+///
+/// A connection gets at most half of the memory for requests, and half of that for answers. Its answers also get at
+/// most a quarter of `maximumQueuedBytes`. The first 16 KiB (gRPC) or 64 KiB (native) of each request are not counted,
+/// nor are the copies that are made while one answer is built.
 package final class ConnectionMemory: Sendable {
     /// Large requests, from their first bytes until they are answered.
     package let requests: MemoryShare

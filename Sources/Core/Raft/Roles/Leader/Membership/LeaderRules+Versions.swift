@@ -18,6 +18,9 @@ extension LeaderRules {
 
     /// Raises the versions to what every member supports. They never decrease: a member that is added later must support
     /// them, too.
+    ///
+    /// If a majority of the members are downgraded just before they get the entry, the leader steps down. One of the
+    /// downgraded members is then elected, and the version stays as it was.
     func raiseVersions(
         _ policy: inout ClusterConfiguration.Policy, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) {
