@@ -8,6 +8,9 @@ internal import RaftPlatform
 ///
 /// The exit codes are those of `raft`, also for a `RaftClientError` that one of your commands throws. An argument that
 /// is not UTF-8 is wrong usage.
+///
+/// The product `RaftActors` re-exports `RaftRuntime` and `ArgumentParser`. `--version` prints the service's `version`,
+/// the release of swift-raft and the build of the program.
 public protocol ActorProgram: ActorService {
     /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
     /// is called `serve`, `dev` or `actor` replaces ours.
@@ -50,6 +53,9 @@ extension ActorProgram {
     /// Runs the command that the process's arguments name, and exits with one of the codes of `raft`.
     ///
     /// As process 1 of a container, it runs `serve` in a child process, and starts that again after a trap.
+    ///
+    /// The container does end if the child exits without a trap, as it does after a hang, or if all its processes are
+    /// killed at the memory limit.
     @concurrent public static func main() async {
         let arguments = Array(CommandLine.arguments.dropFirst())
         if getpid() == 1, arguments.first == "serve" { raft_supervise(CommandLine.unsafeArgv) }

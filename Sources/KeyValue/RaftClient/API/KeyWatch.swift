@@ -98,6 +98,8 @@ extension KeyValueClient {
 
     /// Deletes the history up to and including a revision. Afterwards no watch can begin at or before it.
     ///
+    /// A revision that does not exist yet deletes the whole history.
+    ///
     /// - Returns: the last deleted revision. It is higher than `revision` if more had already been deleted.
     public func compact(through revision: UInt64, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64 {
         // `isRead` is true because the call is safe to repeat.

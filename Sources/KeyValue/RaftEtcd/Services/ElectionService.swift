@@ -3,6 +3,9 @@ internal import Raft
 internal import RaftTransport
 
 /// `v3electionpb.Election`: elections, whose leaders proclaim a value.
+///
+/// A campaign whose lease ends while it waits fails with `election: not leader`, whereas etcd reports a victory without
+/// a key.
 struct ElectionService {
     let backend: any EtcdBackend
 

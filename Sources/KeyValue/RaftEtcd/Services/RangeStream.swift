@@ -2,6 +2,9 @@ internal import Raft
 internal import RaftTransport
 
 /// Sends a range in parts, as fast as the client reads them. It holds one part at a time, and no view of the state.
+///
+/// All parts are of one revision, so the stream fails if that is compacted meanwhile. As in etcd 3.7, the JSON gateway
+/// lacks it.
 final class RangeStream: MessageStreamHandler {
     private struct State {
         var hasBegun = false

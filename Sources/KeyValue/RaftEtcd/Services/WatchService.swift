@@ -3,6 +3,9 @@ internal import DequeModule
 internal import RaftTransport
 
 /// `etcdserverpb.Watch`: any number of watches on one stream.
+///
+/// Watches stay open without a leader. Those that require one end after two seconds, or two election timeouts if that
+/// is longer. Such a watch can be refused at once if it reconnects during an election.
 struct WatchService {
     let backend: any EtcdBackend
 

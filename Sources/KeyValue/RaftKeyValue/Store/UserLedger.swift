@@ -4,6 +4,9 @@ internal import RaftKeyValueModel
 ///
 /// It follows from the keys, leases and rules, so it is the same on every member. It is counted when the state is opened,
 /// and never stored.
+///
+/// The last write before a refusal may exceed a user's limit. A user's leases are those that it has granted while
+/// permissions were enabled.
 struct UserLedger: Sendable {
     /// The ranges that users may write, cut wherever one of them begins or ends, in order.
     private var segments: [KeyRange] = []

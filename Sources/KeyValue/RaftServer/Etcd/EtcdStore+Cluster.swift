@@ -43,6 +43,8 @@ extension EtcdStore {
     }
 
     /// Makes a change here if this node leads. Otherwise asks the leader, because clients do not look for it.
+    ///
+    /// With a separate listener for members, `etcdctl member update` changes only the second part of an address.
     private func changeMembers(
         _ request: MembershipRequest, _ caller: EtcdCaller, after wait: LeaderWait? = nil,
         _ answer: @escaping Answer<Void>

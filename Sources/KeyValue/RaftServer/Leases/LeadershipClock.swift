@@ -6,6 +6,9 @@ internal import RaftKeyValueModel
 /// A leader writes an entry for the first keep-alive of each lease in its term. So a lease whose last entry is of some term
 /// was not kept alive since a later term had a leader: an earlier one could no longer confirm its leadership. Time without
 /// a leader is not counted, because nobody can keep a lease alive then.
+///
+/// So only the first change of leader extends a lease. Further changes add nothing, and may take the extension back, so
+/// the time that `raft lease show` prints can drop.
 struct LeadershipClock {
     private static let maximumTermCount = 1024
 

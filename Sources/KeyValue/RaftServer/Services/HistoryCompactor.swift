@@ -3,6 +3,9 @@ internal import RaftKeyValue
 internal import RaftKeyValueModel
 
 /// How much of the history of changes is kept. When one of the limits is exceeded, the oldest changes are soon deleted.
+///
+/// The server's default limits are suspended for two hours after a client of etcd has compacted the history, or has
+/// written Kubernetes' `compact_rev_key`.
 public struct HistoryLimits: Hashable, Sendable {
     /// The approximate maximum number of revisions, which are log entries.
     public var maximumRevisions: UInt64

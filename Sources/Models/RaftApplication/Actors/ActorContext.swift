@@ -64,10 +64,17 @@ public struct ActorContext<Target: ReplicatedActor> {
     }
 
     /// Asks for work outside the actor. The host that leads its group does it at least once.
+    ///
+    /// The keys of one call's effects depend on their values, and not on their order. So two effects of one call and
+    /// case can swap keys if they contain a `UUID()`, or if a release changes their values without `if
+    /// context.version`.
     public mutating func request(_ effect: Target.Effect) { requests.effects.append(effect) }
 
     /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to
     /// the same receiver. If it cannot be, it comes back to ``ReplicatedActor/undelivered(_:in:)``.
+    ///
+    /// It waits while the receiver's group has no leader, and messages to other groups continue. `raft group list`
+    /// reports messages that have waited for ten seconds, or that fill half of the outbox.
     public mutating func send(_ message: some ActorMessage, to id: String) {
         add(addressed(message, to: id), fault: nil)
     }
@@ -118,6 +125,8 @@ public struct ActorContext<Target: ReplicatedActor> {
     ///
     /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
     /// that again. Outside a message's `apply` it does nothing. Below cluster version 5, the key is stored all the same.
+    ///
+    /// Adding a refusal to an existing message is a change of behaviour, so put it under `if context.version`.
     public mutating func refuse() {
         requests.isRefused = true
         if isNew { requests.isRemoved = true }

@@ -2,6 +2,9 @@
 ///
 /// `apply` runs on every replica and in every replay, so it must be deterministic. It cannot throw, because that would leave
 /// half a change: make a refusal one case of the reply, and see ``ActorContext/refuse()``.
+///
+/// A trap in `allows` or in the coding of a call, including its JSON, counts as a trap in that call. For the decoder of
+/// a message between actors, and for `ActorReply.init`, the quarantine counts values instead of actors.
 public protocol ActorMessage<Target>: Codable, Sendable {
     /// The actor that takes it.
     associatedtype Target: ReplicatedActor = PlainTarget
@@ -17,6 +20,9 @@ public protocol ActorMessage<Target>: Codable, Sendable {
     static var isOpenToClients: Bool { get }
 
     /// The first ``ActorService/version`` that can apply this value; 0 by default. It is refused until all replicas have that.
+    ///
+    /// A new message needs none on hosts, which learn what is new by comparing with the build that ran before. So a
+    /// message that one build leaves out counts as new in the next.
     var requiredVersion: UInt32 { get }
 
     /// Changes the actor, and returns the reply.

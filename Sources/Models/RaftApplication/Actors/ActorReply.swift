@@ -12,6 +12,10 @@ internal import RaftCodable
 /// ```
 ///
 /// List it in ``ReplicatedActor/messages``. Clients cannot send it.
+///
+/// If the actor that has asked was removed, the reply creates it again, unless its `apply` calls `context.refuse()`. If
+/// you reuse ids, a new actor can get an old one's reply. So put a value into the request by which an actor recognizes
+/// its own.
 public protocol ActorReply<Target>: ActorMessage {
     /// The message that it answers.
     associatedtype Request: ActorMessage

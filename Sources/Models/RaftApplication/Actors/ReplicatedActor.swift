@@ -16,6 +16,12 @@
 ///
 /// An actor exists from its first message until it calls ``ActorContext/remove()``. It is a value without objects in it.
 /// Its state, timers and effects are stored by the names of their properties, and must stay decodable.
+///
+/// If a state cannot be read back, its group makes no snapshots, so backups fail, and `raft group list` shows the
+/// error. Roll out a fix, although `raft member may-stop` refuses meanwhile. If a message corrects the actor, clear the
+/// error with `raft snapshot trigger --group`.
+///
+/// If `Timer` or `Effect` is not an enum, all its values share one name for a quarantine, such as `account/timer`.
 public protocol ReplicatedActor: Codable, Sendable {
     /// What a timer is for. Equal values are the same timer of one actor.
     associatedtype Timer: Codable & Hashable & Sendable = Never
@@ -49,6 +55,9 @@ public protocol ReplicatedActor: Codable, Sendable {
 
     /// Called once for each of its messages that cannot be delivered, unless the actor was removed since. Then, and if you do
     /// not implement this method, the message waits for an operator in `raft held list`.
+    ///
+    /// An operator's retry sends the message again. If it has lost its contents, the retry only calls this method
+    /// again.
     mutating func undelivered(_ message: UndeliveredMessage, in context: inout ActorContext<Self>)
 }
 

@@ -2,6 +2,11 @@
 ///
 /// This module does not import Foundation. So it knows the types by their names, and translates between the readable form
 /// and the one in which they code themselves.
+///
+/// The coded form of a `Decimal` is `{"exponent": -1, "mantissa": [125, 0, …], …}`, and that of a `URL` is
+/// `{"relative": "https://example.org"}`. A `Date` is seconds since 2001, and a `Duration` the upper and lower 64 bits
+/// of its attoseconds. The commands of `raft` print these forms. So does `actor show` if both forms of a state together
+/// exceed 3 MiB.
 enum ReadableType {
     case decimal, url, date, duration
 

@@ -66,6 +66,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// Returns a client for one group, if the endpoints are hosts. It finds the group on any host, also after a move.
     ///
     /// All groups share this client's connections, and end with it. A group gets a session with its first command.
+    ///
+    /// Calls are fastest if the client reaches all hosts at their addresses in `hosts`.
     public func group(_ name: String) -> ClusterClient { ClusterClient(self, group: name) }
 
     /// Closes the client's sessions and connections. Pending calls fail.

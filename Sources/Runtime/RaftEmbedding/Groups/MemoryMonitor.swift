@@ -1,4 +1,7 @@
 /// Measures the memory of a host of actors, publishes its `MemoryLevel`, and frees what it can while that is short.
+///
+/// It measures four times a second. While a group refuses messages, it also refuses those of `host.actor`, a repetition
+/// of an applied message still gets its reply, and each batch of messages costs a linearizable read.
 final class MemoryMonitor<Node: ServingNode>: Sendable {
     private struct State {
         /// Nil where the system does not tell.

@@ -29,6 +29,14 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
     /// Returns this host's replica of a group. It stops when the group is moved away or deleted.
     ///
+    /// A group sends fewer heartbeats while it is busy, and none while it is quiescent. So parts of the leader's status
+    /// may be five heartbeat intervals old, and a replica's `durableIndex` may lag. If no call waits on a follower, its
+    /// `lastApplied` may lag by about one more heartbeat interval.
+    ///
+    /// A quiescent group also wakes for the check for expired sessions, and every five seconds while a client waits for
+    /// a change. If the wall clocks jump, a quiescent group with a timer adopts the new time within 30 s. In a group
+    /// without a timer, the next command still gets the time from before the jump.
+    ///
     /// - Throws: `RaftError.Code.unknownNode` if there is none, or why its state machine could not be made.
     public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
         guard let node = host.group(name)?.node else { throw absence(of: name) }
@@ -38,6 +46,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// Returns a client for a group on any host. It needs no certificate of its own, and ends with the host.
     ///
     /// It may send every command, and every query whose type the ``ClientRules`` name.
+    ///
+    /// It does not matter what the rule for a query returns. So `clients.allow(Q.self) { _, _ in false }` allows a
+    /// query for hosts alone.
     public func client(of name: String) -> ClusterClient<Machine> { client.group(name) }
 
     func absence(of name: String) -> RaftError {
@@ -50,6 +61,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// a majority of all the hosts that this one has met.
     ///
     /// `name` has 1 to 128 ASCII letters, digits and signs.
+    ///
+    /// When you repeat the call, name either the current voters or the original ones. If concurrent calls name
+    /// different hosts, at most one succeeds.
+    ///
     /// - Throws: `RaftError.Code.alreadyInitialized` if the group was deleted, or created on other hosts.
     public func create(_ name: String, on hosts: [NodeID], timeout: Duration = .seconds(30)) async throws(RaftError) {
         try await make(.create(name, on: hosts), timeout)

@@ -2,6 +2,9 @@
 ///
 /// The first host may send it to the leader or to a third host, and that one only to the leader, so it cannot go in a circle.
 /// The request stays as it is, with its session and its caller, and no host sends it twice.
+///
+/// The host that serves the call applies the rules and writes the audit log. A relaying host needs no replica of the
+/// group. It then first asks the others who leads, which costs a round trip to the farthest one.
 struct RelayRules {
     enum Step: Equatable {
         case serve

@@ -45,6 +45,9 @@ extension HostOptions: ServingOptions {}
 /// When `body` ends or the task is cancelled, the host passes its leaderships on and closes everything. If its disk fails,
 /// `body` is cancelled. A state machine that fails stops only its own replica.
 ///
+/// A host that moves needs its new address only in its own `hosts`. `raft member move` updates the address that `raft
+/// status` shows for a group.
+///
 /// - Parameters:
 ///   - id: of this host, above zero. The certificate must name it as a peer.
 ///   - directory: made at the first start.

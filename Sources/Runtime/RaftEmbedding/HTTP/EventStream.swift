@@ -1,4 +1,8 @@
 /// Tells the task that sends server-sent events what has become of them.
+///
+/// Each stream runs its own query and encodes its own answer, so many streams of a large answer delay other calls. A
+/// stream is not traced. Its response has the header `X-Accel-Buffering: no`, so that nginx passes each event on at
+/// once. As a proxy with its own client certificate, nginx also needs `proxy_ssl_protocols TLSv1.3`.
 final class EventStream: HTTPStreamObserver {
     static let mediaType = "text/event-stream"
     /// After this time without an event a comment is sent, because load balancers close silent connections.

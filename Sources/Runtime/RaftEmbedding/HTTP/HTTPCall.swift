@@ -2,6 +2,12 @@ internal import NIOCore
 internal import RaftPlatform
 
 /// An admitted request: translates its body and its results under the rules for traps, and answers it.
+///
+/// After a trap in that coding, the host waits two seconds before it ends, so that the others hear of the quarantine.
+/// The same request at another host within that time may end that one too.
+///
+/// The translation uses the types of this host's release. During a rollout, an old host answers a new name with 404,
+/// and a new field with 400. It leaves new fields out of a result, and answers with 500 if the result has a new case.
 final class HTTPCall: Sendable {
     /// Metrics and roles are those of the calls that a host gets over our own protocol.
     static var method: Method { ClientMethods.callGroup }

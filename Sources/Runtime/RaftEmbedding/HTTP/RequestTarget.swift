@@ -1,4 +1,7 @@
 /// The path and the query of a request, without their percent-encoding. The segments `.` and `..` are ordinary text.
+///
+/// Many clients remove those segments from a path. They must write the dots as `%2E`, and curl needs `--path-as-is`.
+/// JavaScript's `fetch` cannot send these two ids.
 struct RequestTarget {
     private(set) var segments: [String] = []
     /// Each is `name` or `name=value`.

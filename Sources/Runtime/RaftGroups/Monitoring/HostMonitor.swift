@@ -6,6 +6,13 @@ internal import RaftStorage
 ///
 /// About once a second it *scans* all replicas: it counts them, has those reconciled that are out of order, and has the
 /// leaders spread. Watching each node instead would add to the cost of every one of its steps.
+///
+/// By default, a log that completes no write is reported after 4 s. Links that work in only one direction, and a state
+/// machine that applies nothing, are reported after 10 s. A host gets no new leaderships for 30 s after its log or a
+/// state machine has stalled.
+///
+/// Readiness ignores an election of a few seconds. After its start, a host of actors also waits until the groups of
+/// which it has no replica have `replicaCount` running voters.
 actor HostMonitor<Machine: StateMachine>: HostActor {
     enum Message: Sendable {
         case start

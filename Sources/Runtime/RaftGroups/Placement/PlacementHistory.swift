@@ -2,6 +2,9 @@ internal import Raft
 
 /// The planner's history: which moves make progress, which have failed, and how long members have stored no entries. Pure. A
 /// planner that begins without it only waits longer.
+///
+/// By default, a move that makes no progress for 30 s is given up, for example one to a full disk. Its target is
+/// avoided for two minutes, or until it restarts.
 struct PlacementHistory {
     private struct Member: Hashable {
         let group: Int

@@ -4,6 +4,9 @@ internal import Raft
 ///
 /// Hosts notice at different moments that another one has stopped or started, which briefly looks like a broken link.
 /// And a link that has just healed may break again.
+///
+/// With the default timeouts, leaders leave a host after one of its links has been broken for 4 s, if another host has
+/// all its links. They return once the link has worked for 60 s.
 struct LinkHistory {
     private static let memory = Duration.seconds(60)
 

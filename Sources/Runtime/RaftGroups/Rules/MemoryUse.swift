@@ -24,6 +24,9 @@ package struct MemoryUse: Sendable {
     package var limit: Int { min(systemLimit, chosenLimit ?? .max) }
 
     /// What the host uses, with the room for its snapshots and for its next start.
+    ///
+    /// The room for snapshots is 12.5 % more with 32 replicas, two thirds more with 6, and 100 % more with four or
+    /// fewer.
     package var neededBytes: Int {
         let copyBytes = residentBytes * Self.copyCount / max(replicaCount, Self.copyCount)
         return residentBytes + copyBytes + decodingBytes
