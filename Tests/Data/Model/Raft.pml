@@ -1,7 +1,22 @@
 // Raft with the added rules. A file in Searches/ describes a cluster and includes this one; .ci/checks/model runs them all.
 //
 // A step is one exchange between nodes, and any enabled step may come next. So a lost message, a partition and a node
-// that is down are all steps that are not taken. docs/internals/safety/zones-and-witnesses.md lists what is left out.
+// that is down are all steps that are not taken. docs/internals/safety/zones-and-witnesses.md explains the rules.
+//
+// The model leaves out:
+// - Time. An election timeout is one correctly measured step. A voter that stores nothing counts as silent.
+// - Messages in flight. An append with its answer is one step, and so is an election. There are no failed elections,
+//   pre-votes, duplicates or lost answers. Leaders commit as soon as they may.
+// - Unsynced entries of followers, and of leaders in the searches that set SYNCS_LATE to 0.
+// - Followers' commit indexes. It assumes the worse case: a node that campaigns knows of no commit, and a node that
+//   decides whether to campaign knows of all.
+// - Client writes while voters change.
+// - Zones: more than two copies, raising the copies, and wrong or changing zones.
+// - Witnesses: more than one, or one that the leader does not know to be a witness.
+// - Incarnations: a second lost disk, a loss before the first binding, a loss combined with a witness or copies, a
+//   directory that returns, history ids, and a follower's check of its leader.
+// - Transfers of leadership. They need no step of their own, because any node may win an election at any time.
+// - Snapshots, reads by heartbeats, leases, relays, versions, and refusing changes that lose the quorum.
 
 #include "State.pml"
 #include "Trace.pml"

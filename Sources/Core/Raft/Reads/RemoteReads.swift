@@ -2,6 +2,10 @@
 /// index they can be served, and then waits for its own state machine (dissertation §6.4).
 ///
 /// A reply counts only if it comes from the leader that was asked, in the same term, while this node still follows it.
+///
+/// The node also treats the read index as committed if its own entry at that index is of the leader's term. Otherwise
+/// the most distant follower could wait another round trip under writes, because a heartbeat reports a commit only
+/// after the follower has acknowledged the entry.
 struct RemoteReads: Sendable {
     private struct Reader {
         let call: PendingCall

@@ -1,6 +1,7 @@
 // This library wraps a program's state machine, commands and outputs in types of its own. A wrapper describes itself with
 // one of these values, through a hidden requirement of its public protocol. No part has a default, so a new part does not
 // compile until every wrapper supplies it. A program cannot create these values, so its own types have none.
+// The requirement therefore defaults to nil, and the compiler does not notice a new wrapper that lacks its hooks.
 
 /// How to look into a state machine of this library that holds a program's state.
 @_documentation(visibility: internal)

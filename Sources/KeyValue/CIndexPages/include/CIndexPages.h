@@ -10,6 +10,11 @@
 //
 // Before LMDB reads, the path from the root to the key is verified, so damage during a run is noticed too. The new
 // pages of a commit are sealed before any result leaves. An index without seals is read and checked once in full.
+//
+// A chain of checksums from row to row would not do: an older version of a page also has a valid chain, and LMDB keeps
+// many such versions in its file.
+// Seals do not cover memory that changes during the transaction that writes it, or between a check and the read that
+// follows. Such damage is left to the CRCs of rows, a check of each new page's structure, and the members' digests.
 
 /// What is recorded about one page. Those of the two meta pages have the transaction's id in `rows`.
 typedef struct {

@@ -92,6 +92,9 @@ final class StateHead {
     var usedBytes: Int { historyLimit > 0 ? sum.byteCount + sum.indexBytes : sum.byteCount }
 
     /// Whether writes are refused, unless they shrink the state.
+    ///
+    /// All members must refuse the same writes, so this depends on no size of a file. A command is judged by the state
+    /// before it. The alarm `NOSPACE` therefore follows from the size, and is not stored.
     var isFull: Bool { quota.map { usedBytes >= $0 } ?? false }
 }
 

@@ -2,6 +2,9 @@ internal import Raft
 
 /// Encoded actors, in the order of their ids.
 ///
+/// Idle actors stay encoded, so the next snapshot only copies their bytes. A build decodes all actors only when it
+/// loads the snapshot of another build. So a new release tries every state.
+///
 /// Invariant: this build of the program has written each state, and has read it back.
 ///
 /// If an actor's `init(from:)` throws later all the same, the error names the actor. A query for that actor fails, a

@@ -3,6 +3,7 @@ internal import Raft
 /// An entry in the sender's log with messages that actors have sent, as the leader has computed them.
 ///
 /// Only records fill outboxes. So the outboxes follow from the log alone, whatever the program does on each replica.
+/// That costs one more commit, which all messages that are unlogged at the time share.
 struct MessageRecord: Sendable {
     struct Message {
         var route: MessageRoute

@@ -7,6 +7,13 @@ internal import RaftStorage
 ///
 /// A part knows only those that are made before it in `init`. The ``ReplicaManager`` reaches later ones by a
 /// ``ReplicaEvent``, which this actor routes.
+///
+/// The host and all its replicas share one loop. Three rules hold only because they never run at the same time:
+/// - To remove a replica, the host checks that its term and log have not changed, and then closes its links. On another
+///   thread, the replica could vote or acknowledge in between, and the host would erase that promise.
+/// - A replica admits a peer, records its incarnation, and holds back its own messages until that record is durable.
+///   Nothing may come between these three steps.
+/// - The memory budget and the queues of the connections have no locks.
 actor HostSupervisor<Machine: StateMachine>: HostActor {
     enum Message: Sendable {
         case start(HostHooks<Machine>, done: @Sendable () -> Void)

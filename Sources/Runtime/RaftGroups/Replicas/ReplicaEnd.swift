@@ -32,6 +32,9 @@ extension ReplicaEnd {
     }
 
     /// Why the data of the stopped replica must be set aside; nil if it may be erased.
+    ///
+    /// A removed replica is set aside in three cases: its generation is unknown, it comes from an old copy of the
+    /// directory, or it is a stopped voter of a group of actors.
     func reasonToSetAside(_ own: GroupReport, on host: NodeID, isOutdated: Bool, isPlanned: Bool) -> String? {
         guard own.last != .zero else { return nil }
         if let reasonToKeep { return reasonToKeep }

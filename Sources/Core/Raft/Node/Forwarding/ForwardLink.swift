@@ -2,6 +2,7 @@ internal import DequeModule
 
 /// Forwards callers' writes to one leader, and returns their results. Each call ends with the reply of the leader, at
 /// its deadline, or when the link closes.
+/// A waiting write counts against the limits of both nodes.
 final class ForwardLink: PeerLinkObserver, Sendable {
     /// The calls that are waiting for a reply.
     struct Load: Sendable {

@@ -6,6 +6,9 @@ internal import Raft
 /// A held message begins a queue for its sender and receiver. Their later messages join it, so the pair keeps its order and
 /// the route goes on. The queues follow from the log alone. Whether a message is undelivered also depends on the state of
 /// its receiver, so nothing that another actor can see depends on those.
+///
+/// A message that finds its outbox full returns to its sender without leaving the group. It waits in a queue here too,
+/// where it delays no other pair.
 struct ParkedMessages: Sendable {
     /// By ``AddressedMessage/pair``. None is empty.
     private(set) var queues: [UInt64: Deque<ParkedMessage>] = [:]

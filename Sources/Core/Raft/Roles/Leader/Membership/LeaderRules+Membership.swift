@@ -235,6 +235,10 @@ extension LeaderRules {
 
     /// Begins to step down after the removal of this leader's vote is committed. It informs every member and accepts no
     /// more proposals, so its log ends here.
+    ///
+    /// It then commits its whole log, so that every caller gets an answer, and tells the best voter that has the whole
+    /// log to campaign. It repeats that with each heartbeat, because under load a single request often arrives while
+    /// that voter still lacks an entry.
     private mutating func leave(_ state: borrowing NodeState, _ effects: inout Effects) {
         membershipWork.stepDownDeadline = state.now + state.timing.electionTimeout.lowerBound
         effects.info("term \(state.currentTerm): this leader is no longer a voter and is about to step down")
