@@ -5,6 +5,9 @@ internal import RaftTransport
 /// Serves one HTTP/2 connection: gRPC calls, and requests to the JSON gateway.
 ///
 /// ``HTTP2Codec`` knows the protocol's rules, and sends no more than the client allows. What waits there is counted here.
+///
+/// Before its certificate expires, a client is told to reconnect. At the expiry, its watches and keep-alives end with
+/// `unavailable`.
 final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
     // @unchecked: all mutable state belongs to the event loop's thread.
     typealias InboundIn = ByteBuffer

@@ -37,6 +37,9 @@ public final class ApplicationHost<Machine: Application>: Sendable {
     }
 
     /// Returns this host's replica of a group: see ``RaftHost/group(_:)``.
+    ///
+    /// Replicas compare their states only while their group is awake, so a quiescent group is compared at its next
+    /// call.
     public func group(_ name: String) throws(RaftError) -> ApplicationNode<Machine> {
         guard let node = replicas[name] else { throw raft.absence(of: name) }
         return node

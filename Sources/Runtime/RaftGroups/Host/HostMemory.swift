@@ -55,6 +55,8 @@ final class HostMemory {
         isDurable = !notes.isEmpty
     }
 
+    /// Changes the directory to format 4. `RAFT_HOLD_CLUSTER_VERSION` delays that, unless the host is found to run on
+    /// an old copy.
     func makeDurable() {
         guard !isDurable else { return }
         (isDurable, notes["format"]) = (true, [4])
