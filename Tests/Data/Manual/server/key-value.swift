@@ -3,7 +3,6 @@ func connect() async throws {
 }
 
 func call(client: KeyValueClient, prefix: [UInt8], key: [UInt8], me: [UInt8], revision: UInt64) async throws {
-    // block: let first
     // block: let result
     // block: for try await event
 }
