@@ -3,6 +3,7 @@ public import Raft
 /// The time, the timers and the effects of an ``Application``, while it applies a command or fires a timer.
 public struct ApplicationContext<Machine: Application>: Sendable {
     /// The entry that is being applied.
+    /// Its index can serve as a unique id.
     public private(set) var entry = LogID.zero
     /// The time at which the leader accepted the entry. It is the same on every member, and never goes backwards
     /// unless an operator resets it.
@@ -50,6 +51,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
     ///
     /// A time that has passed counts as ``now``.
+    /// Such a timer fires after those that are already due.
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
         // Before that version, nothing else would keep the timer from trapping again.
@@ -75,6 +77,9 @@ public struct ApplicationContext<Machine: Application>: Sendable {
 
     /// Asks for work outside the cluster. The leader does it at least once, with
     /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.
+    ///
+    /// If a changed program requests different effects when it replays an old entry, finished effects stay finished,
+    /// but an unfinished one can run again under another id.
     ///
     /// - Returns: the id that every attempt gets.
     @discardableResult

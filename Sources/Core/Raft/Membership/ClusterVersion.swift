@@ -3,6 +3,18 @@
 /// The leader raises the version of the cluster when something needs the next one and every member can read it. From then on,
 /// no older release can be started on the data, and the leader sends nothing to a member that runs one. To be able to go back
 /// during an upgrade, hold the version (``Configuration/raisesClusterVersion``).
+///
+/// While the version is held, a request that needs a higher one is refused. Applications still run, with these
+/// differences:
+///
+/// - Below version 5, a timer that has trapped waits for `raft timer resume`, whose `--all` fails if no timer is held.
+/// - Below version 5, a timer that is set for a past time can overtake those that are already due.
+/// - Below version 5, an effect whose `gaveUp` traps is dropped.
+/// - Below version 5, automatic digests are compared only between members that run the same release of your program.
+/// - Below version 3, `Data` takes up to twice its size.
+///
+/// `raft cluster version N` needs an N of at least 2. A cluster below version 5 also refuses an N below its current
+/// version.
 public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt16
     public init(rawValue: UInt16) { self.rawValue = rawValue }

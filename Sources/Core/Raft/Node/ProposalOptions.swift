@@ -10,6 +10,7 @@ public struct ProposalOptions: Sendable {
     /// How long the caller waits; nil for as long as it takes. Not above zero: nothing is proposed.
     public var timeout: Duration?
     /// The only term in which this node may take the command as leader; nil for any. See ``NodeStatus/currentTerm``.
+    /// It does not prevent another write between a read and this command.
     public var term: Term?
     /// Which command of a session it is, so that it is applied once however often it is proposed; nil for none. See
     /// ``SessionNumbers``. If the outcome is unknown, propose the same command with the same request again, here or on the

@@ -53,6 +53,7 @@ public protocol StateMachine: SendableMetatype {
     static var execution: StateMachineExecution { get }
 
     /// Prepares the state machine. Called once, before any other method, on the loop where `apply` will run.
+    /// Only a start that completes a recovery calls it twice.
     ///
     /// - Parameter logEnd: The last entry of the node's log. A state machine with files of its own that has applied
     ///   more than that must discard its state and start empty: the log was truncated or replaced.

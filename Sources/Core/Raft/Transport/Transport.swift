@@ -10,6 +10,9 @@
 /// on any connection. If it or its reply may have been lost, the link must close.
 ///
 /// A transport makes its callbacks on any thread, but never during a call into it.
+///
+/// With a transport of your own, nothing is compressed, a linearizable read at a follower always takes two round trips,
+/// and members of a superseded generation do not stop.
 public protocol Transport: AnyObject, Sendable {
     /// Begins to accept requests for this node. Called once.
     ///

@@ -53,6 +53,8 @@ enum SkippedEntries {
 extension DataDirectory {
     /// Returns the entries that this node skips: the value for `Configuration.skippedEntries`.
     ///
+    /// A member that is added later needs no such list: it gets a snapshot in place of the skipped entry.
+    ///
     /// - Throws: `.corrupt`, `.storage`.
     public func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
 }

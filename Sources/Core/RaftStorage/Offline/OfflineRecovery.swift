@@ -5,6 +5,13 @@ public import Raft
 /// The survivor's directory is only read. The result is written to another directory, which becomes a data directory
 /// only once everything in it is durable. Then the old one is marked as recovered, so that no node starts on it again.
 /// After a crash at any point, one of the two is complete, and the same call finishes the recovery.
+///
+/// Sessions continue if the survivor knew them, and no session id is reused. Without another member's directory,
+/// accepting a loss recovers even if the end of the log, or the file `vote` or `peers`, is damaged. Damage in the
+/// middle of the log needs another copy.
+///
+/// **A recovery through the public interface always supersedes the old cluster.** For a drill, use `raft recover apply
+/// --drill`.
 public final class OfflineRecovery: Sendable {
     public let plan: RecoveryPlan
     package let succession: Succession?

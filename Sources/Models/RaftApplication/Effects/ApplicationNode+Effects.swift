@@ -9,11 +9,14 @@ extension ApplicationNode {
     /// with pauses from 0.1 to 30 seconds, and by the next leader if its end was not yet in the log. Effects begin in the
     /// order in which they were requested, and one that fails does not hold up the others.
     ///
+    /// A graceful shutdown of the service group also makes `whileLeader` return.
+    ///
     /// - Parameters:
     ///   - maximumConcurrent: how many attempts of each ``EffectLimits/queue`` may run at once. Repetitions get at most
     ///     half of these slots.
     ///   - timeout: after this time an attempt is cancelled, as it is when the node no longer leads. It is then
     ///     repeated, however it ends. If it has not ended five seconds later, it loses its slot.
+    ///     An effect with three such attempts is not retried until one of them ends.
     ///   - perform: does the work. To give up on an effect, return without an error.
     /// - Throws: `RaftError.Code.invalidConfiguration` for a limit that is not above zero, or a second call at once.
     public func performEffects(

@@ -5,6 +5,9 @@ internal import Raft
 
 /// The certificates and the address with which a ``Principal`` has called. They travel with a call that is passed on, so that
 /// the member that executes it can apply its own revocations, and audit the real caller.
+///
+/// They carry no signatures. So if that member does not know an intermediate, it matches the intermediate's revocation
+/// list by the issuer's name.
 package struct CallerOrigin: Sendable {
     /// The other side's IP address and port.
     package private(set) var address: String?

@@ -3,6 +3,10 @@ package import Raft
 /// A separate listener for members, so that a firewall and an authority can tell them from clients.
 ///
 /// The address of each member then has two parts, for clients and for members: `a.example:7001+a.example:7002`.
+///
+/// If your program redirects its own clients, give them `LeaderHint.clientAddress`.
+///
+/// The identities file, the policy for outdated revocation lists and the limits for connections apply to each listener.
 public struct PeerListener: Hashable, Sendable {
     /// The `host:port` to listen on.
     public var listen: String
@@ -11,6 +15,9 @@ public struct PeerListener: Hashable, Sendable {
     public var certificate, key, ca, crl: String?
     /// Whether members are also accepted and called at the addresses for clients, with the certificates for those. Set
     /// it only while a running cluster moves to this listener or back.
+    ///
+    /// To return to one listener, restart the nodes with this setting, move each member to the first part of its
+    /// address, and restart them without the second listener.
     public var acceptsMembersOnBoth = false
 
     /// The files are read when the node starts.

@@ -2,6 +2,8 @@
 ///
 /// Neither side knows when the other one renews its certificate. So the first attempt comes when about a third of the
 /// connection's time is left, the next one at a third of that, and so on.
+///
+/// A client opens the new connection before it closes the old one, so the node's limits must leave room for both.
 struct MoveSchedule: Sendable {
     /// The share of the time that is left after a pause. It varies, so that connections do not all move at once.
     var share = 0.25...0.4

@@ -12,6 +12,10 @@ public enum RevocationPolicy: String, Hashable, Sendable, CaseIterable {
 
 /// The paths of the PEM files with one side's certificate, key and trusted authorities, and how strictly they are
 /// applied.
+///
+/// A node reloads the files when they change. A certificate and its key are loaded only together, and new identity
+/// rules wait for the CA files that they name. A certificate or revocation list that is not valid yet is loaded once it
+/// is.
 public struct TLSFiles: Hashable, Sendable {
     /// The certificate, followed by the intermediates up to its authority.
     public var certificate: String

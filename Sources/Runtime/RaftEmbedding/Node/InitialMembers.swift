@@ -11,6 +11,14 @@ internal import RaftStorage
 ///
 /// A cluster must be begun only once. A member that lost its data has also lost its votes and what it acknowledged, so it
 /// comes back by ``join``, after it was removed.
+///
+/// A node with data accepts the original list, or a list of exactly the current members, and refuses any other list. On
+/// a restored directory it ignores a list that no longer fits. A drill keeps its addresses, which `raft member move`
+/// changes.
+///
+/// After a restore, a majority of empty members with the old list forms a second, empty cluster, unless a restored
+/// member answers at its listed address within two seconds. That cluster stops only when it meets the result of a
+/// recovery, or of a restore with `--supersede`.
 public struct InitialMembers: Sendable, ExpressibleByDictionaryLiteral {
     enum Start: Sendable {
         case begin([ClusterConfiguration.Member])

@@ -3,6 +3,7 @@ internal import RaftStorage
 /// What this program makes of a node's data: see `replayRaftDirectory(_:group:configure:machine:)`.
 public struct RaftReplay<Machine: StateMachine> {
     /// The state after the last entry of the log, which need not be committed.
+    /// Pending migrations have not run on it.
     public let state: Machine
     /// The number of entries that were applied.
     public let entryCount: Int

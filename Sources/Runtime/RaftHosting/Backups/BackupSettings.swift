@@ -3,18 +3,31 @@ internal import Raft
 /// Regular backups. The members with this setting make the backups of the cluster in turn.
 public struct BackupSettings: Hashable, Sendable {
     /// The folder for the backups, which must exist. Several members may use the same one.
+    ///
+    /// A member begins no backup that would leave less than 1 GiB free. On a disk below 10 GiB, the limit is a tenth of
+    /// the disk.
     public var directory: String
     /// The time between two backups of the cluster, whichever member makes them.
     public var interval: Duration
     /// The number of backups that stay in the folder; at least 1. Older ones are removed after a newer one was verified.
+    ///
+    /// If members share a folder, the count covers the backups of all. Backups from before a restore or a recovery stay
+    /// until you remove them.
     public var maximumCount: Int
     /// A program and its arguments that encrypt standard input to standard output, such as `["age", "-R", "backup.pub"]`.
     /// If it fails, no backup is made. No command runs in a shell.
+    ///
+    /// A program that only copies or compresses its input counts as failed. It is killed after 10 minutes without
+    /// progress.
     public var encrypt: [String]?
     /// A program and its arguments that copy the file `{file}` to another site, under the name `{name}`. It needs
     /// ``encrypt`` and ``fetch``.
+    ///
+    /// An upload may take 10 minutes plus 4 s per MiB. Once the copy is verified, the local name ends in `.sent`. While
+    /// uploads fail, the newest attempt stays as `.unsent`.
     public var upload: [String]?
     /// A program and its arguments that write the copy `{name}` to standard output. A backup counts only if the bytes match.
+    /// The program is killed after 10 minutes without progress.
     public var fetch: [String]?
 
     public init(directory: String, interval: Duration = .seconds(6 * 3600), maximumCount: Int = 14) {

@@ -4,6 +4,7 @@
 /// with a hint, as it would without forwarding. The outcome is as reliable as without forwarding, too: nothing has
 /// happened if the write was not sent; it is unknown if the link broke after the write was sent and before the result
 /// arrived.
+/// It is also unknown if the leader has been replaced, and has been silent for 1 s.
 public enum Forwarding: Hashable, Sendable {
     /// The node refuses the write, and names the leader as a hint.
     case never

@@ -9,6 +9,12 @@ internal import Synchronization
 /// The handler only sets bytes that the next start reads, because its thread may hold any lock, even that of `malloc`.
 /// Another thread then tries to ``report(lacksMemory:pause:)`` the trap, which saves restarts. Nothing depends on its success:
 /// the next start finds a command by its entry. For other code, it writes each name before the code runs.
+///
+/// A trap while a call is decoded or authorized, or while its output is encoded, counts against that call. A trap in
+/// `limits(of:)` or `gaveUp` counts against the effect, which uses up no attempts while it is held.
+///
+/// The report usually reaches the caller and the other members before the process ends, unless the state machine is
+/// `.inline`. A query that clients wait on runs, and so traps, on every node at which they wait.
 package final class TrapScope: Sendable {
     typealias Finding = (subject: TrapSubject, entry: LogID?)
 
