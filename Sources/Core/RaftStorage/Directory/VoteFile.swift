@@ -16,6 +16,9 @@ internal import Raft
 ///
 ///            offset 512  u64  a segment that holds durable frames
 ///                   520  u32  CRC-32C of that number
+///
+/// With pages of 16 or 64 KiB, both copies share a page, so writing one may rewrite the other with the same bytes. That
+/// is safe if a power cut leaves each sector either old or new, which the log assumes too.
 struct VoteFile {
     private static let magic: UInt64 = 0x4554_4F56_5446_4152  // "RAFTVOTE"
     private static let copySize = 48

@@ -4,6 +4,11 @@ package import Raft
 ///
 /// Changes and previous entries are separate, because most readers of the history need only the changes, and because
 /// the encoding of a change is a part of released formats.
+///
+///     u64 revision and u32 ordinal of the change · u64 revision · u64 created revision · u64 version · u64 lease ·
+///     u32 key length · u32 value length · key · value
+///
+/// Numbers are little-endian. A change that creates a key has no previous entry.
 package struct PreviousEntry: Hashable, Sendable {
     /// The position of the change.
     package var position: ChangePosition

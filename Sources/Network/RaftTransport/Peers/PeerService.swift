@@ -1,6 +1,13 @@
 internal import Raft
 
 /// The methods between peers, and how this node serves them. They are the same on connections of both purposes.
+///
+/// Members leave the cluster name and the generation in their settings empty. The caller checks that the certificate
+/// names the node that it has dialled.
+///
+/// The cluster and the node in a hello must match the certificate, or the call fails with code 7. The receiver answers
+/// with its own hello, or refuses with code 9 and a `HelloRefusal` as details. It checks for each message that the
+/// sender is still admitted, so a removed member loses its open connections.
 enum PeerService {
     /// The first call on every connection: the caller introduces itself. The answer introduces the server, or gives the
     /// reason of a refusal.

@@ -2,6 +2,20 @@ internal import Raft
 
 /// Which generations a client accepts on a connection. It is in the client's first frame, and the server's generation is in
 /// the server's. So both sides reach the same verdict, before any call is served.
+///
+/// The generation field of the frame `settings` has these bytes, with little-endian numbers:
+///
+///     server  the ASCII text `supersedes` · any number of u64 records · u64 0 ·
+///             the bitwise complement of its u64 id (id 0: not known)
+///     client  u8 kind (0 any, 1 production, 2 drill) · optionally the server's bytes for the latest generation that
+///             the client has met
+///
+/// If the upper half of a record is 0xffffa77e, its lower half is the number of the restore's `--attempt`; without such
+/// a record, that number is 1. The other records are the ids of superseded generations. A drill has 0xd111d11 in the
+/// low 28 bits of its id.
+///
+/// Generation A supersedes generation B if it lists the id of B. It also does if it has the higher attempt, both list a
+/// common id, and B does not list A.
 struct GenerationDemand: Hashable {
     enum Kind: UInt8 { case any, production, drill }
 

@@ -3,6 +3,9 @@ internal import Raft
 
 /// Translates between today's messages and those of ``WireVersion/first``.
 ///
+/// The versions differ only in calls between members. The first has ad-hoc bytes where the second has `HelloRefusal`,
+/// `Generation`, `MoveTicket`, `ReleaseResponse`, the `Backups` service and `Question.request`.
+///
 /// Only this folder knows the old forms. Bytes are translated as they leave for an older member, and as they arrive from it:
 /// in ``RPCConnection/callMember(_:_:timeout:completion:)``, in ``ServiceTable``, and in ``HostWire/Session``. All other
 /// code sees one form. Bytes that cannot be read pass unchanged, so that their receiver refuses them.
