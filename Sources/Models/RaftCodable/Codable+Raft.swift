@@ -148,5 +148,7 @@ extension StateMachine where Self: Codable & Sendable {
     /// Keeps the properties that the program has set and that decoding always gives the same other value, such as a listener
     /// that `CodingKeys` leaves out. The node logs a warning for each one about which that cannot be known. Only the
     /// machine's own properties are looked at, not those of the values in it.
+    ///
+    /// A `weak` property causes such a warning. Implement this method yourself in that case.
     public func localProperties() -> LocalProperties<Self> { LocalProperties(uncodedIn: self) }
 }

@@ -92,6 +92,8 @@ public protocol LogStore: AnyObject, Sendable {
 
     /// Returns the entries from `first` on: as many as fit in `maximumBytes`, but at least one, and none after `last`.
     ///
+    /// A read of damaged data must fail instead of returning other bytes.
+    ///
     /// - Throws: If the range is not in the store or cannot be read correctly.
     func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch
 

@@ -82,6 +82,7 @@ final class HTTP2Connection: ChannelInboundHandler, @unchecked Sendable {
                 streams: limits.maximumCallsInFlight,
                 streamWindow: Self.initialStreamWindow, toleratedBytes: 65_535 - Self.initialStreamWindow,
                 // A client may cancel all its calls at once. Cancelled calls count until their handler has answered.
+                // The limit is twice the calls that may be open, but at most 8,192 cancellations a second.
                 resetsPerSecond: 2 * min(limits.maximumCallsInFlight, 4096)))
     }
 

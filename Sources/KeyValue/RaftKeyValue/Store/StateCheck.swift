@@ -2,6 +2,8 @@ internal import CLMDB
 internal import Raft
 
 /// Verifies the whole state, a little at a time, so that damage is found in keys that nobody reads.
+///
+/// The server checks about 2,000 keys a second, and pauses for five minutes between passes.
 struct StateCheck: Sendable {
     /// The table that is being checked, and the key with which to continue.
     private var table = 0

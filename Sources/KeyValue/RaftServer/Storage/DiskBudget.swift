@@ -24,6 +24,7 @@ struct DiskBudget: Hashable, Sendable {
 
     /// The limit for each of: what one batch writes, unused pages of the index, and entries that wait to be applied.
     var workBytes: Int { part(2, atMost: .max) }
+    /// The size at which the log begins its next segment: 32 MiB, or less on a small disk.
     var segmentBytes: Int { part(8, atMost: 32 << 20) }
     var initialMapBytes: Int { part(8, atMost: 16 << 20) }
     /// The size of the history that is kept for a client that compacts it.

@@ -3,6 +3,8 @@ internal import RaftKeyValue
 internal import RaftKeyValueModel
 
 /// Decides when a member announces its quota, and when it makes a snapshot to give disk space back. Pure.
+///
+/// Even after such a snapshot, up to about 100 MiB stay allocated for the log and the index.
 struct SpaceRules {
     private let shrinkageBytes: Int
     /// The largest size of the state with its history since the last such snapshot.

@@ -2,7 +2,7 @@ package import Raft
 internal import RaftPlatform
 
 /// Compresses entries for long ways, with the system's libzstd. It is opened at run time, so that nobody needs it to build or
-/// to run a node; without it, entries are sent as they are.
+/// to run a node; without it, entries are sent as they are. On Linux, its file is `libzstd.so.1`.
 struct Zstandard: Sendable {
     static let shared = Zstandard()
 

@@ -222,6 +222,8 @@ final class HostMemory {
     }
 
     /// The addresses with which this host was restored as a drill; empty for any other host.
+    ///
+    /// Each is a note `drill ID`, which releases before 0.6.0 ignore.
     var drillHosts: [NodeID: String] {
         keys(after: "drill ").compactMap { UInt64($0) }.reduce(into: [:]) { hosts, id in
             hosts[NodeID(id)] = read("drill \(id)").map { String(decoding: $0.rest, as: UTF8.self) }
