@@ -124,6 +124,8 @@ groups:
           summary: "Acknowledged writes of {{ $labels.job }} are on fewer disks than usual"
           description: "The witness has stood in for a voter with data. `raft status` names it: start it, and stop no other member until it has caught up. New writes wait while it does."
 
+      # An embedded node repairs itself only with Configuration.replacesOutvotedState. See "State divergence" in
+      # docs/operations/repair.md.
       - alert: RaftStatesDiffer
         expr: max by (job) (raft_members_differing) > 0
         for: 1m
@@ -241,6 +243,7 @@ groups:
           summary: "A revocation list of {{ $labels.instance }} does not count"
           description: "The member may admit the certificates in that list. Its log and `raft status` name the file and the remedy."
 
+      # For a program without actors, see "After a divergence" in docs/operations/repair.md.
       - alert: RaftDivergence
         expr: max by (job) (raft_divergence_reports) > 0
         labels: { severity: critical }
