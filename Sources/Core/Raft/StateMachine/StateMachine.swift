@@ -64,7 +64,8 @@ public protocol StateMachine: SendableMetatype {
     /// applies entries from the next one on.
     ///
     /// A state machine with files of its own reads this value from them. One that lives in memory returns nil even if
-    /// the log is on disk, and is given every committed command again, from entry 1.
+    /// the log is on disk. It is restored from the newest snapshot, if there is one, and is given every later committed
+    /// command again.
     var lastApplied: LogID? { get }
 
     /// Applies one committed command.

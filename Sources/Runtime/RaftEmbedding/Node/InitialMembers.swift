@@ -2,7 +2,7 @@ internal import RaftStorage
 
 /// What a node does when its data directory is empty. A directory with data says itself who the members are.
 ///
-/// The same value may be given at every start, so a program can have it in its text:
+/// A list of voters creates a new cluster, so in production pass it only at the first start:
 ///
 /// ```swift
 /// members: [1: "a.example:7001", 2: "b.example:7001", 3: "c.example:7001"]   // a new cluster of these three voters
