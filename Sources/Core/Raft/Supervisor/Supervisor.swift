@@ -57,11 +57,18 @@ actor Supervisor: Activated {
 
     /// Sends each message in the mailbox to the part of the node that can answer it.
     ///
-    /// While the node runs, that is the current role. A leader serves clients and administrators itself. Another role
-    /// serves what it can, forwards writes to the leader if the caller allows that, and refuses the rest with the
-    /// leader's address. Before the first role and after the last one, the lifecycle answers.
+    /// | sender | at a leader | at another role | before the first role |
+    /// |---|---|---|---|
+    /// | client | served by ``LeaderRules`` | served, given to the ``Forwarder``, or refused with the leader's address | held for a while |
+    /// | administrator | served by ``LeaderRules`` | served if it concerns only this node, or refused likewise | held for a while |
+    /// | peer, or a part of this node | handled by ``LeaderRules`` | handled by its rules, or by ``Housekeeping`` | held |
+    ///
+    /// After the last role, the ``NodeLifecycle`` refuses every request.
     private func route() {
+        // A running node gives all messages to its role, whose `handle` has one branch for each sender.
         if let role = currentRole { return step(role) }
+
+        // The node has yet to start, or has ended.
         var waiting: [Message] = []
         handle.mailbox.takeAll(into: &waiting)
         for message in waiting {

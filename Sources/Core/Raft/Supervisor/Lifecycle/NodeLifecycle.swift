@@ -4,8 +4,8 @@ internal import Logging
 /// Opens and closes a node for the ``Supervisor``, and holds the messages that arrive before the first role begins.
 ///
 /// Opening goes from the stores to the state machine to the transport, and ends by giving the node's state to the
-/// Supervisor. Closing begins with the connections and ends with the stores. Every caller gets an answer, even if the
-/// node is never started, or loses one of its loops.
+/// Supervisor. Closing begins with the connections and ends with the stores. Callers get an answer even if the node
+/// is never started, or if its loop ends while it runs. Opening and closing need all of the node's loops.
 actor NodeLifecycle {
     /// A node passes through these in this order. It may skip any of them, and never goes back.
     private enum State {
