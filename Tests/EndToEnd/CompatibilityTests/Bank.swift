@@ -21,7 +21,7 @@ final class Bank {
 
     init(hostCount: Int = 4, cutsPower: Bool = false) async throws {
         (directory, self.cutsPower) = (try TemporaryDirectory(), cutsPower)
-        addresses = try Ports.free(hostCount).map { "127.0.0.1:\($0)" }
+        addresses = try Ports.forTest(hostCount).map { "127.0.0.1:\($0)" }
         try await raft("cert ca --name test")
         for id in 1...hostCount { try await raft("cert issue --cluster bank --role peer --name \(id)") }
         try await raft("cert issue --cluster bank --role admin --name ops")

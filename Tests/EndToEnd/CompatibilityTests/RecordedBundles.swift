@@ -27,7 +27,7 @@ enum RecordedBundles {
     static func verify(_ archive: RecordedData.Archive) async throws {
         let directory = try TemporaryDirectory()
         let ledger: [String: [String: String]] = try await archive.unpack(into: directory)
-        let addresses = try Ports.free(3).map { "127.0.0.1:\($0)" }
+        let addresses = try Ports.forTest(3).map { "127.0.0.1:\($0)" }
         var nodes: [RunningProgram] = []
         defer { for node in nodes { node.signal(SIGKILL) } }
         for (name, address) in zip(["a", "b", "c"], addresses) {

@@ -93,7 +93,7 @@ struct ActorProgramTests {
             let members: String
         }
         let service = try DevService("CounterExample")
-        let machines = zip(1..., try Ports.free(3)).map { "h\($0)=127.0.0.1:\($1)" }.joined(separator: " ")
+        let machines = zip(1..., try Ports.forTest(3)).map { "h\($0)=127.0.0.1:\($1)" }.joined(separator: " ")
         try #require(
             try await service.admin("bundle create --cluster prod --program /opt/Counter \(machines)").code == 0)
         func bundle(_ id: Int) throws -> Bundle {
@@ -160,7 +160,7 @@ struct ActorProgramTests {
     @Test("A damaged host rejoins once no group needs it; version, backup and retirement take one command each", .long)
     func operations() async throws {
         let service = try DevService("CounterExample")
-        let ports = try Ports.free(4)
+        let ports = try Ports.forTest(4)
         let machines = zip(1..., ports).map { "h\($0)=127.0.0.1:\($1)" }.joined(separator: " ")
         try #require(
             try await service.admin("bundle create --cluster prod --program /opt/Counter \(machines)").code == 0)

@@ -19,7 +19,7 @@ struct AddressTests {
         for id in 1...3 { try await cluster.stop(id) }
 
         let places = Dictionary(
-            uniqueKeysWithValues: try Ports.free(3).enumerated().map { ($0.offset + 1, "127.0.0.1:\($0.element)") })
+            uniqueKeysWithValues: try Ports.forTest(3).enumerated().map { ($0.offset + 1, "127.0.0.1:\($0.element)") })
         let list = (1...3).map { "\($0)=\(places[$0]!)" }.joined(separator: ",")
         var context = try ClusterContext.load(cluster.file("context.json"))
         context.endpoints = (1...3).map { places[$0]! }

@@ -41,7 +41,7 @@ struct ExampleProgramsTests {
         for id in 1...3 {
             try await certificate("issue", "--cluster", "votes", "--role", "peer", "--name", "\(id)")
         }
-        let addresses = try Ports.free(3).map { "127.0.0.1:\($0)" }
+        let addresses = try Ports.forTest(3).map { "127.0.0.1:\($0)" }
         func votes(_ program: RunningProgram) -> [Int] {
             program.errors.matches(of: /ann has (\d+) votes/).compactMap { Int($0.1) }
         }

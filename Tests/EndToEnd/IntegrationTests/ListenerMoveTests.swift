@@ -10,7 +10,7 @@ struct ListenerMoveTests {
     func move() async throws {
         let cluster = try await ServedCluster(3)
         try await cluster.bootstrap([1, 2, 3])
-        let peers = try Ports.free(3).map { "127.0.0.1:\($0)" }
+        let peers = try Ports.forTest(3).map { "127.0.0.1:\($0)" }
         var count = 0
         func write() async throws {
             for id in 1...3 {

@@ -5,11 +5,11 @@ internal import RaftPlatform
 package enum Ports {
     /// Below the ephemeral ports of Linux (32768 and up) and the IANA (49152 and up): an outgoing connection could take
     /// such a port after it is chosen here and before the node listens on it.
-    private static let range: Range<UInt16> = 15_000..<32_000
+    package static let usualRange: Range<UInt16> = 15_000..<32_000
     private static let given = Locked<Set<UInt16>>([])
 
     /// Returns `count` different free ports. No port is returned twice by the same process.
-    package static func free(_ count: Int) throws(Failure) -> [UInt16] {
+    package static func free(_ count: Int, in range: Range<UInt16> = usualRange) throws(Failure) -> [UInt16] {
         var ports: [UInt16] = []
         for _ in 0..<10_000 where ports.count < count {
             let port = UInt16.random(in: range)

@@ -17,8 +17,8 @@ final class Queue {
 
     init() async throws {
         directory = try TemporaryDirectory()
-        // The example needs consecutive ports. These are below those of `Ports` and of outgoing connections.
-        let free = stride(from: 10_000, to: 15_000, by: 4).shuffled().first { first in
+        // The example needs consecutive ports. These are below those of other tests, of programs and of outgoing connections.
+        let free = stride(from: 10_000, to: 11_000, by: 4).shuffled().first { first in
             (first..<first + 4).allSatisfy { Ports.isFree(UInt16($0)) }
         }
         port = try #require(free)

@@ -28,7 +28,7 @@ final class ServedCluster {
         directory = try TemporaryDirectory()
         // The file names that `raft cert` chooses, because tests use it to renew and revoke them.
         layout = DevLayout(
-            directory: directory.path, addresses: try Ports.free(count).map { "127.0.0.1:\($0)" }, name: name,
+            directory: directory.path, addresses: try Ports.forTest(count).map { "127.0.0.1:\($0)" }, name: name,
             users: ("app", "ops"),
             stem: { ["client": "client-app", "admin": "admin-ops"][$0] ?? $0.replacing("node", with: "peer") })
         addresses = Dictionary(uniqueKeysWithValues: zip(1..., layout.addresses))
