@@ -50,6 +50,6 @@ jobs:
       - run: .ci/run cluster
       - run: .ci/run tests
       - run: .ci/run interface
-      - run: .ci/run optimized
+      - run: .ci/run processes
       - if: inputs.long
-        run: .ci/run upgrade library system costs long
+        run: .ci/run optimized upgrade library system costs long

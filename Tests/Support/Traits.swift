@@ -57,11 +57,11 @@
     }
 
     extension Trait where Self == ConditionTrait {
-        /// For tests of processes that take too long with debug builds.
+        /// For tests of processes that take too long for every run of `swift test`.
         public static var long: Self {
             .enabled(
                 if: !_isDebugAssertConfiguration() || ProcessInfo.processInfo.environment["RAFT_PROGRAMS"] != nil,
-                "it needs optimized programs; `.ci/run optimized` runs it")
+                "it takes long; `.ci/run processes` runs it")
         }
 
         /// For tests in the targets of a plain `swift test` that try thousands of cases, and so take many seconds.

@@ -4,13 +4,27 @@ import Testing
 
 @Suite("The data that is recorded for each release", .processes, .serialized, .timeLimit(.minutes(20)))
 struct RecordedDataTests {
-    @Test("It opens with every acknowledged write, and takes more", .long, arguments: RecordedData.allCases)
-    func opens(_ data: RecordedData) async throws {
-        let folder = ReleasedDataTests.folder
-        let releases = try String(contentsOf: folder.appending(path: "../releases.txt"), encoding: .utf8)
-        let all = releases.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
+    /// The releases that have such data, oldest first.
+    private static func releases(with data: RecordedData) throws -> [String] {
+        let text = try String(contentsOf: ReleasedDataTests.folder.appending(path: "../releases.txt"), encoding: .utf8)
+        let all = text.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
         let first = try #require(all.firstIndex(of: data.firstRelease))
-        for release in all[first...] { try await data.verify(in: folder.appending(path: release).path) }
+        return Array(all[first...])
+    }
+
+    @Test(
+        "That of the last release opens with every acknowledged write, and takes more", .long,
+        arguments: RecordedData.allCases)
+    func lastRelease(_ data: RecordedData) async throws {
+        let release = try #require(try Self.releases(with: data).last)
+        try await data.verify(in: ReleasedDataTests.folder.appending(path: release).path)
+    }
+
+    @Test("So does that of every earlier release", .long, arguments: RecordedData.allCases)
+    func earlierReleases(_ data: RecordedData) async throws {
+        for release in try Self.releases(with: data).dropLast() {
+            try await data.verify(in: ReleasedDataTests.folder.appending(path: release).path)
+        }
     }
 
     @Test(
