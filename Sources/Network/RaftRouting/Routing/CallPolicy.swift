@@ -69,7 +69,7 @@ enum CallPolicy {
         }
     }
 
-    /// Whether the next write needs a new session. After a dropped reply, another client may hold this one (``ClientSession``).
+    /// Whether the next write needs a new session. After a dropped reply, another client may hold this one (`ClientSession`).
     static func endsSession(_ status: RPCStatus) -> Bool {
         status.detail?.kind == .sessionExpired || status.detail?.kind == .replyDropped
     }

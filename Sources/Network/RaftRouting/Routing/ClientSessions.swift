@@ -1,19 +1,17 @@
 internal import Raft
 
-/// The sessions of one client. Usually there is one; more are registered if it has too many pending calls.
+/// The `SessionPool` of one client, which its tasks share.
 final class ClientSessions: Sendable {
     private struct State {
-        var sessions: [ClientSession] = []
+        var pool: SessionPool
         var registration: SharedAttempt<Result<SessionID, RaftClientError>>?
     }
-    private let state = Locked(State())
-    /// The maximum number of pending calls in one session, well below the number of replies that a cluster keeps.
-    private let maximumOpen: Int
+    private let state: Locked<State>
     private let random: @Sendable () -> Double
     private let executor: (any TaskExecutor)?
 
     init(maximumOpen: Int, on executor: (any TaskExecutor)? = nil, random: @escaping @Sendable () -> Double) {
-        self.maximumOpen = maximumOpen
+        state = Locked(State(pool: SessionPool(maximumOpen: maximumOpen)))
         self.executor = executor
         self.random = random
     }
@@ -32,19 +30,14 @@ final class ClientSessions: Sendable {
     ) async throws(RaftClientError) -> SessionRequest {
         while true {
             let found: Found = state.withLock { held in
-                if let at = held.sessions.firstIndex(where: { $0.hasRoom(maximumOpen: maximumOpen) }) {
-                    return .request(held.sessions[at].next())
-                }
+                if let request = held.pool.next() { return .request(request) }
                 if let attempt = held.registration { return .registering(attempt) }
                 let attempt = SharedAttempt<Result<SessionID, RaftClientError>>(on: executor)
                 attempt.begin { [self] in
                     let result = await register()
                     state.withLock { state in
                         state.registration = nil
-                        guard case .success(let id) = result else { return }
-                        // A cluster that has begun again can repeat an id.
-                        state.sessions.removeAll { $0.id == id }
-                        state.sessions.append(ClientSession(id, random: random()))
+                        if case .success(let id) = result { state.pool.add(id, random: random()) }
                     }
                     return result
                 }
@@ -72,11 +65,7 @@ final class ClientSessions: Sendable {
         var requests: [SessionRequest] = []
         requests.reserveCapacity(count)
         state.withLock { state in
-            for at in state.sessions.indices {
-                while requests.count < count, state.sessions[at].hasRoom(maximumOpen: maximumOpen) {
-                    requests.append(state.sessions[at].next())
-                }
-            }
+            while requests.count < count, let request = state.pool.next() { requests.append(request) }
         }
         return requests
     }
@@ -86,18 +75,15 @@ final class ClientSessions: Sendable {
 
     func answered(_ requests: some Sequence<SessionRequest>) {
         state.withLock { state in
-            for request in requests {
-                guard let at = state.sessions.firstIndex(where: { $0.id == request.session }) else { continue }
-                state.sessions[at].answered(request.sequence)
-            }
+            for request in requests { state.pool.answered(request) }
         }
     }
 
     /// Removes a session that no longer exists in the cluster, or that another client may hold too.
     func forget(_ session: SessionID) {
-        state.withLock { $0.sessions.removeAll { $0.id == session } }
+        state.withLock { $0.pool.forget(session) }
     }
 
     /// All sessions, each with its lowest unanswered sequence number.
-    var all: [ClientSession] { state.withLock { $0.sessions } }
+    var all: [ClientSession] { state.withLock { $0.pool.sessions } }
 }

@@ -1,16 +1,14 @@
-internal import Raft
-
 /// A session whose sequence numbers begin at a random point.
 ///
 /// A cluster or group that has lost all its data and begins again repeats its session ids, so two clients can hold the same one.
 /// With equal numbers, one would get the other's reply and lose its command. With distant numbers, the higher ones acknowledge
 /// all lower ones, and the cluster refuses those.
-struct ClientSession {
+package struct ClientSession: Sendable {
     /// The most commands that can be open.
-    static let capacity = UInt128.bitWidth / 2
+    package static let capacity = UInt128.bitWidth / 2
 
-    let id: SessionID
-    private(set) var lowestUnanswered: UInt64
+    package let id: SessionID
+    package private(set) var lowestUnanswered: UInt64
     private var nextNumber: UInt64
     /// A bit for each open number, from ``lowestUnanswered`` on.
     private var open: UInt128 = 0

@@ -1,7 +1,6 @@
-import Raft
 import Testing
 
-@testable import RaftRouting
+@testable import Raft
 
 @Suite("The numbers of a client's session")
 struct ClientSessionTests {
