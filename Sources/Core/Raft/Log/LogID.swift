@@ -2,7 +2,7 @@
 /// and including it (Log Matching, §5.3).
 ///
 /// Ordered by term, then by index. This is the "more up-to-date" comparison of votes (§5.4.1).
-public struct LogID: Hashable, Comparable, Sendable, CustomStringConvertible {
+public struct LogID: Hashable, Comparable, Codable, Sendable, CustomStringConvertible {
     public var term: Term
     public var index: LogIndex
     public init(term: Term, index: LogIndex) {

@@ -1,5 +1,5 @@
 /// A position in the replicated log. The first entry has index 1; 0 is the position before it (Figure 2).
-public struct LogIndex: Hashable, Comparable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
+public struct LogIndex: Hashable, Comparable, Codable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
     CustomStringConvertible
 {
     public let rawValue: UInt64

@@ -1,5 +1,5 @@
 /// A Raft term, the logical clock of the cluster (§5.1). Term 0 is the first one and never has a leader.
-public struct Term: Hashable, Comparable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
+public struct Term: Hashable, Comparable, Codable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
     CustomStringConvertible
 {
     public let rawValue: UInt64

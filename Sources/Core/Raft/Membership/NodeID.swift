@@ -2,7 +2,7 @@
 ///
 /// An id identifies a member only *together with* its ``Incarnation``. A node that returns with an empty disk under an
 /// old id is a different node, and must not be able to vote twice in one term (R27).
-public struct NodeID: Hashable, Comparable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
+public struct NodeID: Hashable, Comparable, Codable, Sendable, RawRepresentable, ExpressibleByIntegerLiteral,
     CustomStringConvertible
 {
     public let rawValue: UInt64
