@@ -38,7 +38,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         var configuration = configuration
         configuration.environment.codesValues = true
         // The rules for timers, keys and messages depend on it.
-        configuration.environment.wantedVersion = Machine.actorHooks == nil ? .idempotencyKeys : .newest
+        configuration.environment.wantedVersion = Machine.actorHooks == nil ? .idempotencyKeys : .ofActors
         configuration.environment.isApplication = true
         configuration.environment.knowsAllWaiters = true
         let pressure = MessagePressure()

@@ -3193,7 +3193,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__snapshot_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__snapshot_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[13] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[14] =
 {
   {
     "sender",
@@ -3351,6 +3351,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_des
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "wants_entry",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardRequest, wants_entry),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] = {
   11,   /* field[11] = caller_origin */
@@ -3366,11 +3378,12 @@ static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] =
   0,   /* field[0] = sender */
   5,   /* field[5] = timeout_milliseconds */
   10,   /* field[10] = trace */
+  13,   /* field[13] = wants_entry */
 };
 static const ProtobufCIntRange raft__peer__v1__forward_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 13 }
+  { 0, 14 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
 {
@@ -3380,7 +3393,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   "Raft__Peer__V1__ForwardRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardRequest),
-  13,
+  14,
   raft__peer__v1__forward_request__field_descriptors,
   raft__peer__v1__forward_request__field_indices_by_name,
   1,  raft__peer__v1__forward_request__number_ranges,
@@ -3515,7 +3528,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__caller_origin__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__caller_origin__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[10] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descriptors[12] =
 {
   {
     "id",
@@ -3637,10 +3650,36 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_reply__field_descr
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "entry_term",
+    14,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardReply, entry_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "entry_index",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardReply, entry_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_reply__field_indices_by_name[] = {
   2,   /* field[2] = code */
   9,   /* field[9] = ends */
+  11,   /* field[11] = entry_index */
+  10,   /* field[10] = entry_term */
   0,   /* field[0] = id */
   7,   /* field[7] = is_held */
   8,   /* field[8] = is_quorum_full */
@@ -3654,7 +3693,7 @@ static const ProtobufCIntRange raft__peer__v1__forward_reply__number_ranges[2 + 
 {
   { 1, 0 },
   { 12, 8 },
-  { 0, 10 }
+  { 0, 12 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
 {
@@ -3664,7 +3703,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_reply__descriptor =
   "Raft__Peer__V1__ForwardReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardReply),
-  10,
+  12,
   raft__peer__v1__forward_reply__field_descriptors,
   raft__peer__v1__forward_reply__field_indices_by_name,
   2,  raft__peer__v1__forward_reply__number_ranges,

@@ -95,7 +95,7 @@ package struct ServiceSimulation {
         }
         if beginsWithOldRules { try releaseClusterVersion() }
         try world.wait("O2") {
-            let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .newest }
+            let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .ofActors }
             return behind.map { "group \($0) does not reach the newest cluster version" }
         }
         try Audit(world: world).drain()

@@ -7,6 +7,7 @@
 /// While the version is held, a request that needs a higher one is refused. Applications still run, with these
 /// differences:
 ///
+/// - Below version 7, `write` has no session if the output is no ``ReplicatedOutput``.
 /// - Below version 5, a timer that has trapped waits for `raft timer resume`, whose `--all` fails if no timer is held.
 /// - Below version 5, a timer that is set for a past time can overtake those that are already due.
 /// - Below version 5, an effect whose `gaveUp` traps is dropped.
@@ -33,8 +34,12 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let idempotencyKeys = ClusterVersion(rawValue: 5)
     /// The keys of the effects of one call to an actor do not depend on their order.
     package static let unorderedEffects = ClusterVersion(rawValue: 6)
+    /// Sessions for outputs that are `Void` or merely `Codable`.
+    package static let plainOutputs = ClusterVersion(rawValue: 7)
     /// The newest version that this program can read and write.
-    public static let newest = unorderedEffects
+    public static let newest = plainOutputs
+    /// The newest version that actors need.
+    package static let ofActors = unorderedEffects
 
     public static func < (a: ClusterVersion, b: ClusterVersion) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }

@@ -6,10 +6,11 @@ extension RaftNode {
     ///
     /// - Parameters:
     ///   - options: apply to all commands, except for the session.
+    ///   - entry: for a single command.
     ///   - encode: for outputs that are not stored.
     ///   - completion: called once, on any thread.
     package func propose(
-        _ commands: [EncodedCommand], options: ProposalOptions,
+        _ commands: [EncodedCommand], options: ProposalOptions, entry: AppliedEntry? = nil,
         encode: @escaping @Sendable (Machine.Output) -> Result<[UInt8], RaftError>,
         completion: @escaping @Sendable ([EncodedReply]) -> Void
     ) {
@@ -20,6 +21,7 @@ extension RaftNode {
         let messages = parts.map { part in
             let call = batch.part(part.positions, takesStored: part.takesStoredReply)
             call.trace = part.trace
+            call.entry = entry
             var proposal = part.proposal(of: commands, term: options.term, call: call)
             proposal.forward = forward(call, options)
             return Message.client(.propose(proposal))
@@ -37,10 +39,10 @@ extension RaftNode {
         // Checking a version locks the node's status, so each is checked only once.
         var allowedVersion: UInt32 = 0
         for (position, command) in commands.enumerated() {
-            own.session = command.session
             own.trace = command.trace ?? options.trace
             do throws(RaftError) {
-                try check(own, requiredVersion: command.requiredVersion > allowedVersion ? command.requiredVersion : 0)
+                let version = command.requiredVersion > allowedVersion ? command.requiredVersion : 0
+                try check(timeout: options.timeout, requiredVersion: version)
                 allowedVersion = max(allowedVersion, command.requiredVersion)
                 try check(command)
                 layout.add(command, at: position, trace: trace(own))

@@ -1,7 +1,8 @@
 // The way of every command from its caller to the node's mailbox.
 
 extension RaftNode {
-    /// Replicates a command. Returns its output once the command is committed and applied.
+    /// Makes one attempt to replicate a command, and returns its output once the command is committed and applied. Most
+    /// programs call `write`, which repeats by itself.
     ///
     /// - Throws:
     ///   - ``RaftError/Code/notLeader``, ``RaftError/Code/overloaded``, ``RaftError/Code/tooLarge``,
@@ -138,19 +139,26 @@ extension RaftNode {
     private static var needsReplicatedOutput: RaftError {
         RaftError(
             .invalidConfiguration,
-            "sessions and forwarding send outputs between nodes; make \(Machine.Output.self) a ReplicatedOutput")
+            "propose needs a ReplicatedOutput for sessions and forwarding, and \(Machine.Output.self) is none; call write(_:), which takes Void and Codable outputs too"
+        )
     }
 
     func setDeadline(_ call: PendingCall, _ options: ProposalOptions) {
         deadlines.add(call, within: options.timeout, "there was no result", outcome: .unknown)
     }
 
-    /// Checks and encodes a command. Every command takes this path.
+    /// Checks and encodes a command.
     func encode(_ command: Machine.Command, _ options: ProposalOptions) throws(RaftError) -> [UInt8] {
         try check(options, requiredVersion: command.requiredVersion)
         if let feature = command.requiredFeature { try handle.admit(feature) }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
+        return try encode(command, after: consume payload)
+    }
+
+    @inline(__always)
+    func encode(_ command: Machine.Command, after header: consuming [UInt8]) throws(RaftError) -> [UInt8] {
+        var payload = consume header
         guard commandForm != nil else {
             try append(command, to: &payload)
             return payload
@@ -177,10 +185,15 @@ extension RaftNode {
 
     @inline(__always)
     func check(_ options: ProposalOptions, requiredVersion: UInt32) throws(RaftError) {
-        if let timeout = options.timeout, timeout <= .zero {
+        if options.needsReplicatedOutput, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
+        try check(timeout: options.timeout, requiredVersion: requiredVersion)
+    }
+
+    @inline(__always)
+    func check(timeout: Duration?, requiredVersion: UInt32) throws(RaftError) {
+        if let timeout, timeout <= .zero {
             throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
         }
-        if options.needsReplicatedOutput, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
         if requiredVersion > 0, let refusal = refusal(ofVersion: requiredVersion) { throw refusal }
     }
 

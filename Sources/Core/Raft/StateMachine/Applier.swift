@@ -696,6 +696,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                     if kind == .blank {
                         unsafeDowncast(call, to: PendingBarrier.self).succeed(index)
                     } else if position < outputs.count {
+                        call.entry?.set(batch[at].id)
                         let most = min(batch.count - at, calls.count - next, outputs.count - position)
                         count = unsafeDowncast(call, to: TypedCall<Machine.Output>.self)
                             .succeed(from: outputs, at: position, ofEntry: index, maximumCount: most)

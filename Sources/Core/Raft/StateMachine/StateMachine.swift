@@ -165,7 +165,7 @@ public protocol StateMachine: SendableMetatype {
 
 /// How a state machine supports client sessions. In a session, a command that is sent again is applied only once.
 ///
-/// Sessions also require outputs that conform to ``ReplicatedOutput``. All members must return the same value.
+/// All members must return the same value.
 public enum SessionSupport: Sendable {
     /// The state machine lives in memory. Its sessions are rebuilt from the snapshot and the log after a start.
     case rebuilt

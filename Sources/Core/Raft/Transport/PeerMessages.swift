@@ -411,6 +411,8 @@ public struct ForwardRequest: Hashable, Sendable {
     /// Set if `payload` holds several commands, back to back: where each one ends. Their ids count up from `id`, and they
     /// may be answered in several replies. Only for a link with ``Hello/takesForwardedBatches``.
     package var ends: [Int]?
+    /// Whether the reply must name the entry that has applied the command. Only for a single command.
+    package var wantsEntry = false
 
     public init(
         sender: NodeID, id: UInt64, kind: Kind, onlyInTerm: Term? = nil, timeout: Duration? = nil,
@@ -436,6 +438,8 @@ public struct ForwardReply: Hashable, Sendable {
     /// Set if `result` holds the outputs of several commands, back to back: where each one ends. Their ids count up from
     /// `id`.
     package var ends: [Int]?
+    /// The entry that has applied the command, if the request has asked for it.
+    package var entry: LogID?
 
     public init(id: UInt64, result: Result<[UInt8], RaftError>) {
         self.id = id

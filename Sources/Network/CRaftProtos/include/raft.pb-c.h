@@ -642,10 +642,14 @@ struct  Raft__Peer__V1__ForwardRequest
    */
   size_t n_ends;
   uint32_t *ends;
+  /*
+   * Whether the reply must name the entry that has applied the command. Only for a single command, from 0.8.0 on.
+   */
+  protobuf_c_boolean wants_entry;
 };
 #define RAFT__PEER__V1__FORWARD_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_request__descriptor) \
-    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL}, 0,NULL }
+    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL}, 0,NULL, 0 }
 
 
 struct  Raft__Peer__V1__CallerOrigin__Link
@@ -714,10 +718,15 @@ struct  Raft__Peer__V1__ForwardReply
    */
   size_t n_ends;
   uint32_t *ends;
+  /*
+   * The entry that has applied the command, if the request has asked for it; otherwise 0.
+   */
+  uint64_t entry_term;
+  uint64_t entry_index;
 };
 #define RAFT__PEER__V1__FORWARD_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_reply__descriptor) \
-    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL }
+    , 0, {0,NULL}, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, RAFT__PEER__V1__FORWARD_OUTCOME__FORWARD_NOTHING_HAPPENED, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0 }
 
 
 typedef enum {

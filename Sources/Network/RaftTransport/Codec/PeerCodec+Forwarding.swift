@@ -28,6 +28,7 @@ extension PeerCodec {
         body.only_in_term = forward.onlyInTerm?.rawValue ?? 0
         body.has_timeout = forward.timeout == nil ? 0 : 1
         body.timeout_milliseconds = forward.timeout.map(milliseconds) ?? 0
+        body.wants_entry = forward.wantsEntry ? 1 : 0
         body.has_caller = forward.caller == nil ? 0 : 1
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
@@ -74,6 +75,7 @@ extension PeerCodec {
             timeout: body.has_timeout != 0
                 ? .milliseconds(Int64(min(body.timeout_milliseconds, maximumMilliseconds))) : nil,
             caller: caller, payload: payload)
+        request.wantsEntry = body.wants_entry != 0
         request.trace = TraceContext(text: ProtobufCodec.string(body.trace))
         request.ends = try ends(UnsafeBufferPointer(start: body.ends, count: body.n_ends), of: payload)
         guard request.ends == nil || kind != .session else { throw refuse("a batch of operations on sessions") }
@@ -95,6 +97,9 @@ extension PeerCodec {
         var body = Raft__Peer__V1__ForwardReply()
         raft__peer__v1__forward_reply__init(&body)
         body.id = forward.id
+        if let entry = forward.entry {
+            (body.entry_term, body.entry_index) = (entry.term.rawValue, entry.index.rawValue)
+        }
         var output: [UInt8] = []
         switch forward.result {
         case .success(let result): output = result
@@ -124,6 +129,7 @@ extension PeerCodec {
             let output = ProtobufCodec.bytes(body.output)
             var reply = ForwardReply(id: body.id, result: .success(output))
             reply.ends = try ends(UnsafeBufferPointer(start: body.ends, count: body.n_ends), of: output)
+            if body.entry_index != 0 { reply.entry = logID(body.entry_term, body.entry_index) }
             return reply
         }
         let address = ProtobufCodec.string(body.leader_address)

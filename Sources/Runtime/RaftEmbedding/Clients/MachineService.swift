@@ -5,7 +5,7 @@ final class MachineService<Machine: StateMachine>: Sendable {
     /// Whether the callers are the programs on hosts, which may send every command and every listed query.
     let isForHosts: Bool
     /// Nil if outputs cannot be sent.
-    let outputs = OutputCodec<Machine.Output>.found
+    let outputs = OutputCodec<Machine.Output>.declared
     let audit: AuditLog
     let kept: KeptResults
     /// Nil on a single node.

@@ -39,7 +39,7 @@ extension GroupOperations {
     /// as by the first release.
     private var firstPolicy: ClusterConfiguration.Policy {
         guard settings.layout != nil, template.raisesClusterVersion else { return .init() }
-        let common = connections.peers.values.reduce(ClusterVersion.newest) { min($0, $1.beat?.version ?? .first) }
+        let common = connections.peers.values.reduce(ClusterVersion.ofActors) { min($0, $1.beat?.version ?? .first) }
         guard common >= .idempotencyKeys || template.applicationVersion > 0 else { return .init() }
         return .init(
             version: common >= .idempotencyKeys ? common : .places, applicationVersion: template.applicationVersion)

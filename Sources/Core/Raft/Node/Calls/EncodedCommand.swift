@@ -5,7 +5,7 @@ package struct EncodedCommand: Sendable {
     package let bytes: ArraySlice<UInt8>
     package var requiredVersion: UInt32
     package var requiredFeature: CommandFeature?
-    package let session: SessionRequest?
+    package var session: SessionRequest?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.
     package var takesStoredReply = true
     /// The command's span, if it differs from that of its batch.

@@ -10,16 +10,21 @@ class PendingCall: @unchecked Sendable {
     private let isProposedOrCancelled = Atomic<Bool>(false)
     /// The trace that the call belongs to; nil for almost all calls. Set before others see the call.
     final var trace: TracedCall?
+    /// Set for a single command whose caller wants to know its entry, before others see the call.
+    final var entry: AppliedEntry?
     init() {}
 
     /// Claims the right to answer this call. Returns true only for the first caller.
     final func claim() -> Bool { !settled.exchange(true, ordering: .acquiringAndReleasing) }
     final var isSettled: Bool { settled.load(ordering: .acquiring) }
 
-    /// Answers with an error, unless the call is already settled.
+    /// Answers with an error, unless the call is already settled or will be repeated.
     final func fail(_ error: RaftError) {
-        if claim() { failed(error) }
+        if !isSettled, !isRepeated(after: error), claim() { failed(error) }
     }
+
+    /// Arranges another attempt and returns true, if the caller should not see this error.
+    func isRepeated(after error: RaftError) -> Bool { false }
 
     /// Ends a call that the node has and whose task was cancelled. Called once after each of these two events, which
     /// happen on two threads: the later one ends the call.

@@ -49,11 +49,13 @@ final class ForwardedProposal: @unchecked Sendable {
             timeout: deadline.map { $0 - now }, caller: forward.caller, payload: payload)
         request.ends = ends
         request.trace = call.trace?.span
+        request.wantsEntry = call.entry != nil
         return request
     }
 
     /// Keeps the results in a reply whose id is one of ``ids``. Each command keeps the first one that it gets.
     func note(_ reply: ForwardReply) {
+        if let entry = reply.entry { call.entry?.set(entry) }
         let first = Int(reply.id - ids.lowerBound)
         for position in first..<min(first + reply.commandCount, ids.count) {
             results.set(reply.result(at: position - first), at: position)

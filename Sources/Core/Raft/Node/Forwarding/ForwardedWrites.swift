@@ -26,12 +26,14 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
     /// In this form, the leader learns whether a command needs the next version. Its sender has checked the current one.
     private let commandForm: DataForm.Permission?
     private let sessionLimits: SessionLimits
+    private let plainOutputs: PlainOutputDemand?
 
     init(_ settings: Configuration, traps: ReplicaTraps?) {
         self.traps = traps
         check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>
         commandForm = settings.environment.dataForm?.permission { .newest }
         sessionLimits = SessionLimits(settings)
+        plainOutputs = settings.environment.plainOutputs
     }
 
     func check(
@@ -88,15 +90,20 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
 
     private func commandCall(_ request: ForwardRequest, _ done: @escaping Completion) throws(RaftError) -> PendingCall {
         guard let codec else {
-            throw RaftError(
-                .corrupt,
-                "\(Machine.Output.self) does not conform to ReplicatedOutput and cannot be sent to another member")
+            throw RaftError(.corrupt, "\(Machine.Output.self) cannot be encoded, and so not be sent to another member")
         }
+        // Only `write` forwards a command with a plain output.
+        plainOutputs?.note()
         let id = request.id
         guard let count = request.ends?.count else {
-            return PendingOutput<Machine.Output> { result in
-                done(ForwardReply(id: id, result: result.map(codec.encode).flatMap(sendable)))
+            let entry = request.wantsEntry ? AppliedEntry() : nil
+            let call = PendingOutput<Machine.Output> { result in
+                var reply = ForwardReply(id: id, result: result.map(codec.encode).flatMap(sendable))
+                reply.entry = entry?.id
+                done(reply)
             }
+            call.entry = entry
+            return call
         }
         return BatchCall<Machine.Output>(count: count, takesStored: true) { output in
             .success(codec.encode(output))

@@ -34,7 +34,12 @@ final class AppliedSessions<Machine: StateMachine> {
     private var permission: DataForm.Permission?
     private var versionOfPermission: ClusterVersion?
 
-    /// Nil if the state machine has no sessions.
+    /// Whether a state machine with files of its own has started without the sessions that it had.
+    private var hasLostSessions = false
+
+    /// It does not depend on the outputs: a member that cannot encode them must still apply the same commands.
+    private let hasSessions = Machine.sessions != .none
+    /// Nil if the outputs cannot be encoded. Their replies are then stored empty.
     private let codec: OutputCodec<Machine.Output>?
     private let published: PublishedSessions
     private let failedCommand: FailedCommand
@@ -44,7 +49,7 @@ final class AppliedSessions<Machine: StateMachine> {
     private let hooks: (any SimulationHooks)?
 
     init(_ settings: Configuration, published: PublishedSessions, failedCommand: FailedCommand) {
-        codec = Machine.sessions == .none ? nil : OutputCodec<Machine.Output>.found
+        codec = OutputCodec<Machine.Output>.found
         self.published = published
         self.failedCommand = failedCommand
         budget = SharedReplyBudget(settings)
@@ -58,14 +63,11 @@ final class AppliedSessions<Machine: StateMachine> {
 
     /// Loads the sessions that a state machine has in its own files.
     func load(from machine: inout Machine) throws(RaftError) {
-        guard codec != nil else { return }
+        guard hasSessions else { return }
         guard Machine.sessions == .kept else {
-            guard machine.lastApplied == nil else {
-                throw RaftError(
-                    .stateMachine,
-                    "\(Machine.self) has files of its own but does not store client sessions in them; return .kept from `sessions` and store them, or return .none"
-                )
-            }
+            hasLostSessions = machine.lastApplied != nil
+            // With other outputs, programs of earlier releases have no sessions and need not say so.
+            if hasLostSessions, Machine.Output.self is any ReplicatedOutput.Type { throw Self.lostSessions }
             return
         }
         do {
@@ -77,10 +79,18 @@ final class AppliedSessions<Machine: StateMachine> {
         publish()
     }
 
+    private static var lostSessions: RaftError {
+        RaftError(
+            .stateMachine,
+            "\(Machine.self) has files of its own but does not store client sessions in them; return .kept from `sessions` and store them, or return .none"
+        )
+    }
+
     /// Takes over the sessions of a snapshot that the state machine has restored.
     func restore(_ restored: SessionTable, through last: LogIndex, isStart: Bool) {
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
-        table = isWitness && codec == nil ? SessionTable() : restored
+        table = isWitness && !hasSessions ? SessionTable() : restored
+        hasLostSessions = false
         table.keepsChanges = Machine.sessions == .kept
         origin = Origin(index: last, isStart: isStart)
         publish()
@@ -95,7 +105,8 @@ final class AppliedSessions<Machine: StateMachine> {
     ) throws -> SessionRun {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         table.keepsChanges = Machine.sessions == .kept
-        var run = try SessionRun(entries, &table, isSupported: codec != nil)
+        var run = try SessionRun(entries, &table, isSupported: hasSessions)
+        if hasLostSessions, !run.steps.isEmpty { throw Self.lostSessions }
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
@@ -130,7 +141,8 @@ final class AppliedSessions<Machine: StateMachine> {
 
     /// Stores the replies in the table, and in the run if that has room for them.
     private func record(_ outputs: [Machine.Output], of run: inout SessionRun, in version: ClusterVersion) {
-        guard let append = codec?.append else { return }
+        guard hasSessions else { return }
+        let append = codec?.append ?? { _, _ in }
         defer { failedCommand.mark(.zero) }
         let outputCount = outputs.count
         // Local, because each access to a property is checked at run time.
@@ -181,7 +193,10 @@ final class AppliedSessions<Machine: StateMachine> {
                 case .blank:
                     if isAwaited { unsafeDowncast(call, to: PendingBarrier.self).succeed(index) }
                 case .command:
-                    if isAwaited { settle(call, at: index, output: position, of: outputs) }
+                    if isAwaited {
+                        call.entry?.set(batch[at].id)
+                        settle(call, at: index, output: position, of: outputs)
+                    }
                     position += 1
                 case .sessionCommand, .session:
                     let step = run.steps[nextStep]
@@ -219,6 +234,9 @@ final class AppliedSessions<Machine: StateMachine> {
             return settle(operation: unsafeDowncast(call, to: PendingSessionCall.self), step)
         }
         let index = step.id.index
+        if let entry = call.entry {
+            if case .repeated(let first, _, _) = step.outcome { entry.set(first) } else { entry.set(step.id) }
+        }
         switch step.outcome {
         case .applied(let place), .repeated(_, .pending, .some(let place)):
             if place < replies.count, let bytes = replies[place], call.succeed(stored: bytes, ofEntry: index) { return }
@@ -227,7 +245,7 @@ final class AppliedSessions<Machine: StateMachine> {
             if call.succeed(stored: bytes, ofEntry: index) { return }
             guard let codec else { return call.fail(.stoppedBeforeApplying) }
             do {
-                settle(call, at: index, output: 0, of: [try codec.decode(Array(bytes))])
+                settle(call, at: index, output: 0, of: [try codec.decode(bytes)])
             } catch {
                 call.refuse(
                     entry: index,
@@ -306,7 +324,7 @@ final class AppliedSessions<Machine: StateMachine> {
     }
 
     private func notify(_ hooks: any SimulationHooks, _ step: SessionRun.Step, _ replies: [ArraySlice<UInt8>?]) {
-        guard let request = step.request, codec != nil else { return }
+        guard let request = step.request, hasSessions else { return }
         var event = SessionEvent(request: request, id: step.id, outcome: .refused, reply: nil)
         switch step.outcome {
         case .applied(let place):

@@ -66,27 +66,3 @@ extension Optional: ReplicatedOutput where Wrapped: ReplicatedOutput {
         self = try rest.take(UInt8.self) == 0 ? nil : Wrapped(decoding: rest.rest)
     }
 }
-
-/// Encodes and decodes the outputs of a state machine, if they can be stored.
-package struct OutputCodec<Output: Sendable>: Sendable {
-    package let encode: @Sendable (Output) -> [UInt8]
-    let append: @Sendable (Output, inout [UInt8]) -> Void
-    let decode: @Sendable ([UInt8]) throws -> Output
-
-    /// Nil if the outputs do not conform to ``ReplicatedOutput``. Such a state machine has no sessions, on any node.
-    package static var found: OutputCodec? {
-        guard let type = Output.self as? any ReplicatedOutput.Type else { return nil }
-        return make(type)
-    }
-
-    /// `Known` is `Output`. Casting the codec saves a cast of each value.
-    private static func make<Known: ReplicatedOutput>(_: Known.Type) -> OutputCodec? {
-        let codec = OutputCodec<Known>(
-            encode: { output in
-                var bytes: [UInt8] = []
-                output.encode(into: &bytes)
-                return bytes
-            }, append: { $0.encode(into: &$1) }, decode: { try Known(decoding: $0[...]) })
-        return codec as? OutputCodec<Output>
-    }
-}

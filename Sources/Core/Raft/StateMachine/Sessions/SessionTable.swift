@@ -329,7 +329,7 @@ enum SessionRefusal: Sendable, Equatable {
         case .unsupported:
             return RaftError(
                 .invalidConfiguration,
-                "this state machine does not support sessions; its Output must conform to ReplicatedOutput, and its `sessions` must not be .none"
+                "this state machine does not support sessions; its `sessions` must not be .none"
             )
         case .dropped(let id):
             return RaftError(

@@ -38,6 +38,11 @@ extension LeaderRules {
                 policy.version = step
             }
         }
+        if state.settings.environment.plainOutputs?.exists == true, common.cluster >= .plainOutputs,
+            state.settings.environment.share?.host(below: .plainOutputs) == nil
+        {
+            policy.version = max(policy.version, .plainOutputs)
+        }
         // The first version has no place for it.
         guard policy.version >= .places, common.application > policy.applicationVersion else { return }
         policy.applicationVersion = max(
