@@ -284,6 +284,22 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the call is held, because one like it has trapped or hangs: see `docs/library/traps.md`.
     public var isHeld: Bool { contents.cause is Hold }
 
+    private struct Handover {}
+
+    init(_ code: Code, _ message: String, leader: LeaderHint?, mayBeHandover: Bool) {
+        contents = Contents(code, message, .nothingHappened, leader, cause: mayBeHandover ? Handover() : nil)
+    }
+
+    /// Whether the node that refuses has just had a leader, so that the next one may be known in a moment.
+    var mayBeHandover: Bool { contents.cause is Handover }
+
+    private init(_ contents: Contents) { self.contents = contents }
+
+    /// The same error, as it applies to all attempts at a call.
+    func with(message: String, outcome: Outcome) -> RaftError {
+        RaftError(Contents(code, message, outcome, leader, corruption, cause: cause))
+    }
+
     private struct QuorumFull {}
 
     /// Creates the refusal of a write that no quorum has room for.

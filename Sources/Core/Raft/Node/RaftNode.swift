@@ -2,7 +2,7 @@ public import Logging
 
 /// One member of a Raft cluster, together with its replicated state machine.
 ///
-/// ``propose(_:)`` replicates a command and returns its output. ``read(_:timeout:_:)`` reads the state machine.
+/// `write` replicates a command and returns its output, and `query` reads the state machine. Both work at any member.
 /// ``stop()`` hands leadership over, then closes everything. Dropping the last reference stops the node immediately,
 /// without a handover.
 ///
@@ -29,7 +29,12 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// The forms in which commands may be encoded; nil unless they are `Codable`.
     let commandForm: DataForm.Permission?
     let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
-    /// The number of writes that wait for a leader between two attempts.
+    /// Nil if the outputs cannot be encoded.
+    let outputCodec = OutputCodec<Machine.Output>.found
+    let writes: Locked<WriteSchedule>
+    let reads: ReadRouter
+    let openCalls = OpenCalls()
+    /// The number of proposals that wait for a leader between two attempts.
     let pausedCallCount = Locked(0)
     let hasTracer: Bool
     let usesFastPath: Bool
@@ -70,6 +75,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         configuration.environment.replayCheck?.noteProgram(Machine.self, version: configuration.applicationVersion)
         configuration.environment.dataForm =
             configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
+        configuration.environment.plainOutputs =
+            replicatedOutputType == nil && Machine.sessions != .none ? PlainOutputDemand() : nil
         try configuration.validate()
         configuration = configuration.bounded
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
@@ -107,6 +114,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         commandForm = configuration.environment.dataForm?.permission {
             [handle, raises = configuration.raisesClusterVersion] in handle.versionOfReaders(raises)
         }
+        writes = Locked(WriteSchedule(queue: WriteQueue(configuration, seed: ~seed)))
+        reads = ReadRouter(configuration, handle: handle, applier: applier, loop: loops.loop)
+        failWritesAtEnd()
+        onEnd { [reads] in reads.end() }
     }
 
     deinit { mailbox.post(.admin(.stop(nil))) }
@@ -141,7 +152,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     @inline(never)
     func error(for refusal: MessageQueue<Message>.Offer) -> RaftError { refusal.error(settings) }
 
-    /// Reads the state machine.
+    /// Reads the state machine, and fails if there is no leader. It waits only during a handover, for at most an election
+    /// timeout. Most programs call `query`, which waits for a leader.
     ///
     /// - Parameters:
     ///   - consistency: How recent the state must be; see ``ReadConsistency`` for guarantees and costs.
@@ -155,7 +167,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value
     ) async throws -> Value {
         try await waitingItself { task in
-            let call = PendingStateAccess<Machine> { machine in
+            let call = PendingStateAccess<Machine>(repetition(consistency, .duringHandover)) { machine in
                 do { task.resume(returning: try body(machine)) } catch { task.resume(throwing: error) }
             } failure: { error in
                 task.resume(throwing: error)
@@ -172,10 +184,26 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value,
         completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
     ) {
-        post(PendingStateAccess(body, completion: completion), consistency, timeout)
+        let call = PendingStateAccess(repetition(consistency, .duringHandover), body, completion: completion)
+        post(call, consistency, timeout)
     }
 
-    /// Like ``read(_:timeout:_:completion:)``, but returns no value: `body` answers its caller itself, on the state
+    /// Like ``read(_:timeout:_:completion:)``, but never waits for a handover. Simulations check each single attempt.
+    package func readOnce<Value: Sendable>(
+        _ consistency: ReadConsistency, timeout: Duration? = nil,
+        _ body: @escaping @Sendable (borrowing Machine) throws -> Value,
+        completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
+    ) {
+        post(PendingStateAccess(nil, body, completion: completion), consistency, timeout)
+    }
+
+    func repetition(
+        _ consistency: ReadConsistency, _ persistence: ReadRouter.Persistence
+    ) -> PendingStateAccess<Machine>.Repetition {
+        .init(router: reads, consistency: consistency, persistence: persistence)
+    }
+
+    /// Like ``readOnce(_:timeout:_:completion:)``, but returns no value: `body` answers its caller itself, on the state
     /// machine's loop. `failure` is called instead if the node could not serve the read. This form needs no generic
     /// type lookup at run time.
     ///
@@ -190,18 +218,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     func post(
         _ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?, forClient: Bool = false
     ) {
-        if !gate.isOpen, forClient || gate.isOutvoted || settings.refusesReadsUntilCaughtUp,
-            let error = gate.refusal(of: consistency)
-        {
-            return call.fail(error)
-        }
-        // The key-value server's own periodic reads need no recent state.
-        if !consistency.alwaysAsksLeader, forClient || settings.environment.isApplication { commitWaiters.noteRead() }
-        if consistency == .local {
-            applier.serve([call], at: .zero)
-        } else {
-            offer(.client(.read(call, consistency)), call)
-        }
+        reads.offer(call, consistency, forClient: forClient)
         deadlines.add(call, within: timeout, "the read was not served")
     }
 
@@ -283,9 +300,9 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         offer(.admin(.pushSnapshot(to: peer, call)), call)
     }
 
-    /// Stops the node. A leader first hands leadership over, if that succeeds within an election timeout. Then every
-    /// waiting caller gets an answer, and the state machine and the log are closed. Returns when all of this is done.
-    /// Calling it again is harmless.
+    /// Stops the node. Open calls of `write` and `query` may first finish, and a leader hands leadership over, each within
+    /// an election timeout. Then every waiting caller gets an answer, and the state machine and the log are closed. Returns
+    /// when all of this is done. Calling it again is harmless.
     public func stop() async {
         try? await waiting { (done: @escaping @Sendable (Result<Void, RaftError>) -> Void) in
             self.stop(completion: done)
@@ -295,8 +312,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Like ``stop()``, with a completion handler.
     public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
-        afterLastSnapshot { [mailbox, supervisor] in
-            if !mailbox.post(.admin(.stop(call))) { supervisor.lifecycle.endWaiters.add(call) }
+        openCalls.close(within: handle.timing(settings).electionTimeout.upperBound, on: loop) { [self] in
+            afterLastSnapshot { [mailbox, supervisor] in
+                if !mailbox.post(.admin(.stop(call))) { supervisor.lifecycle.endWaiters.add(call) }
+            }
         }
     }
 
@@ -319,7 +338,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         /// this node has stepped down: the target has started an election, and a later term has begun.
         ///
         /// The transfer takes at most the minimum election timeout (``Configuration/electionTimeout``). Meanwhile
-        /// writes are refused and reads wait. If the time runs out, this node continues to lead and throws. The target
+        /// `propose` is refused, and other calls wait. If the time runs out, this node continues to lead and throws. The target
         /// may still start an election later if the request reaches it late.
         ///
         /// - Throws:
@@ -380,43 +399,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             supervisor.lifecycle.endWaiters.add(call)
             slot?.set(call)
         }
-    }
-}
-
-/// A pending read that runs the caller's closure on the state machine.
-private final class PendingStateAccess<Machine: StateMachine>: PendingStateRead<Machine>, @unchecked Sendable {
-    // @unchecked: see the superclass. Only the thread that has claimed this call reads or clears the closures.
-    private var body: (@Sendable (borrowing Machine) -> Void)?
-    private var failure: (@Sendable (RaftError) -> Void)?
-
-    init(body: @escaping @Sendable (borrowing Machine) -> Void, failure: @escaping @Sendable (RaftError) -> Void) {
-        self.body = body
-        self.failure = failure
-    }
-
-    convenience init<Value: Sendable>(
-        _ body: @escaping @Sendable (borrowing Machine) throws -> Value,
-        completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
-    ) {
-        self.init { machine in
-            do { completion(.success(.success(try body(machine)))) } catch { completion(.success(.failure(error))) }
-        } failure: { error in
-            completion(.failure(error))
-        }
-    }
-
-    // Not `Optional.take()`: it looks up the generic closure's type on every call.
-    override func failed(_ error: RaftError) {
-        body = nil
-        let callback = failure
-        failure = nil
-        callback?(error)
-    }
-    override func serve(_ machine: borrowing Machine, at applied: LogIndex) {
-        let run = body
-        body = nil
-        failure = nil
-        run?(machine)
     }
 }
 

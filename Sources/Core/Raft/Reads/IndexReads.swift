@@ -59,6 +59,6 @@ extension NodeState {
     func tooStale(_ reason: String) -> RaftError {
         RaftError(
             .tooStale, "node \(me) cannot prove how recent its state is: \(reason)",
-            leader: leader == me ? nil : leaderHint)
+            leader: leader == me ? nil : leaderHint, mayBeHandover: mayBeInHandover)
     }
 }

@@ -8,8 +8,8 @@ public enum ReadConsistency: Sendable, Hashable {
     /// leader, and wait until it has applied the entry that the leader names. A follower that forms a quorum with the
     /// leader, as with three voters, needs no heartbeats. No clock is involved.
     ///
-    /// Fails with ``RaftError/Code/notLeader`` if no leader is known, or if the leader changes or does not answer while
-    /// the read waits.
+    /// `read` fails with ``RaftError/Code/notLeader`` if no leader is known, or if the leader is lost or does not answer
+    /// while the read waits. `query` waits for the next leader.
     case linearizable
     /// Like ``linearizable``, provided that no clock runs faster or slower than ``Configuration/maximumClockDrift``
     /// allows (dissertation §6.4.1). With a worse clock the read can miss writes.

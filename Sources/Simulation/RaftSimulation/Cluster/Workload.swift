@@ -313,7 +313,7 @@ package final class Workload: @unchecked Sendable {
                 done(.failure(error))
             }
         }
-        node.read(
+        node.readOnce(
             consistency, timeout: .nanoseconds(min(profile.patience, 400_000_000)),
             { Sight(value: $0.values[key], last: $0.last) },
             completion: settle)

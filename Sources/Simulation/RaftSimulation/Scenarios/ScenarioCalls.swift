@@ -205,7 +205,7 @@ final class ScenarioCalls: @unchecked Sendable {
             case .failure(let error): settle(call, error)
             }
         }
-        node.read(consistency, { Look(last: $0.last, value: $0.values[key]) }, completion: settled)
+        node.readOnce(consistency, { Look(last: $0.last, value: $0.values[key]) }, completion: settled)
         return call
     }
 

@@ -63,12 +63,14 @@ struct LeaderRules: RoleRules {
 
     mutating func end(_ state: inout NodeState, _ effects: inout Effects) {
         effects.add(.setStreams(to: []))
+        let hasHandedOver = transfer?.isSent == true || membershipWork.hasRequestedElection
+        if hasHandedOver { state.handedOverAt = state.now }
         // A proposal that is not in the log yet had no effect.
         let notInLog = gathered.map(\.call) + giveUpReads(&state, &effects)
         gathered = []
         gatheredBytes = 0
         if !notInLog.isEmpty { effects.add(.fail(notInLog, state.notLeader())) }
-        if transfer?.isSent == true || membershipWork.hasRequestedElection {
+        if hasHandedOver {
             state.handedOver.add(proposals, until: state.now + state.timing.electionTimeout.upperBound * 2)
             proposals = PendingProposals()
         }

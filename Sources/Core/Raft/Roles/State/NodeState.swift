@@ -42,6 +42,8 @@ struct NodeState: ~Copyable, Sendable {
     /// When the leader was last heard. Set only by an append or heartbeat of the current leader. A change of term does
     /// not clear it, because a vote request with a higher term must not make a node forget that it hears a leader.
     var lastLeaderContact: Instant?
+    /// When this node last stepped down for a successor of its choice.
+    var handedOverAt: Instant?
     /// How to reach the leader that sends heartbeats on this stream. Used for replies to entries that a relay has
     /// passed on.
     var leaderPath: (stream: StreamID, path: any ReplyPath)?
@@ -283,7 +285,12 @@ struct NodeState: ~Copyable, Sendable {
             default:
                 "not the leader in term \(currentTerm), and no leader is known\(noLeaderReason.map { ": \($0)" } ?? ""); try again soon"
             }
-        return RaftError(.notLeader, message, leader: leader == me ? nil : leaderHint)
+        return RaftError(.notLeader, message, leader: leader == me ? nil : leaderHint, mayBeHandover: mayBeInHandover)
+    }
+
+    /// Whether a leader was at work more recently than any election timer runs, so that it can only have handed over.
+    var mayBeInHandover: Bool {
+        [lastLeaderContact, handedOverAt].contains { $0.map { now - $0 < timing.electionTimeout.lowerBound } ?? false }
     }
 
     /// The zone that the leader should record for this node. Only the record counts, for commits and for every check.

@@ -1,0 +1,168 @@
+// The write and the read that the manual teaches. RaftCodable adds the forms of `write` for `Codable` outputs.
+
+extension RaftNode {
+    /// How long `write` and `query` keep trying unless their caller says otherwise: 30 s.
+    public static var defaultTimeout: Duration { .seconds(30) }
+
+    /// Reads the state machine at any member, and by default sees every write that was acknowledged before.
+    ///
+    /// The call waits for a leader and repeats by itself, so a restart of another member, a handover or an election only
+    /// delays it.
+    ///
+    /// - Parameters:
+    ///   - consistency: How recent the state must be; see ``ReadConsistency`` for guarantees and costs.
+    ///   - timeout: How long to keep trying.
+    ///   - body: Runs at most once, between two commands. It must not keep a reference to the state machine.
+    /// - Throws: ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/cancelled``, ``RaftError/Code/stopped``, or
+    ///   ``RaftError/Code/notLeader`` at a node that was removed.
+    public func query<Value: Sendable>(
+        _ consistency: ReadConsistency = .linearizable, timeout: Duration = RaftNode.defaultTimeout,
+        _ body: @escaping @Sendable (borrowing Machine) -> Value
+    ) async throws(RaftError) -> Value {
+        let slot = PendingCallSlot()
+        return try await waiting(slot) { done in
+            if let call = beginQuery(consistency, timeout, body, done) { slot.set(call) }
+        }
+    }
+
+    /// Like the other `query`, for a closure that throws. Its error is thrown to the caller.
+    @_disfavoredOverload
+    public func query<Value: Sendable>(
+        _ consistency: ReadConsistency = .linearizable, timeout: Duration = RaftNode.defaultTimeout,
+        _ body: @escaping @Sendable (borrowing Machine) throws -> Value
+    ) async throws -> Value {
+        let result = try await query(consistency, timeout: timeout) { machine -> Result<Value, any Error> in
+            do { return .success(try body(machine)) } catch { return .failure(error) }
+        }
+        return try result.get()
+    }
+
+    /// `query` without a task. `completion` is called once, on any thread.
+    package func query<Value: Sendable>(
+        _ consistency: ReadConsistency = .linearizable, timeout: Duration = RaftNode.defaultTimeout,
+        _ body: @escaping @Sendable (borrowing Machine) -> Value,
+        completion: @escaping @Sendable (Result<Value, RaftError>) -> Void
+    ) {
+        _ = beginQuery(consistency, timeout, body, completion)
+    }
+
+    private func beginQuery<Value: Sendable>(
+        _ consistency: ReadConsistency, _ timeout: Duration, _ body: @escaping @Sendable (borrowing Machine) -> Value,
+        _ completion: @escaping @Sendable (Result<Value, RaftError>) -> Void
+    ) -> PendingCall? {
+        guard openCalls.begin() else {
+            completion(.failure(stopped))
+            return nil
+        }
+        let call = PendingStateAccess<Machine>(repetition(consistency, .untilDeadline)) { [openCalls] machine in
+            completion(.success(body(machine)))
+            openCalls.end()
+        } failure: { [openCalls, reads] error in
+            completion(.failure(reads.explain(error)))
+            openCalls.end()
+        }
+        post(call, consistency, timeout)
+        return call
+    }
+}
+
+extension RaftNode where Machine.Output: ReplicatedOutput {
+    /// Applies a command once on every member, and returns its output. Call it at any member, from any number of tasks.
+    ///
+    /// The call waits for a leader and repeats by itself in a session of this node, so a restart of another member, a
+    /// handover or an election only delays it. Writes that the node has no room for wait for their turn.
+    ///
+    /// The output may also be `Void` or, with RaftCodable, any `Codable` value or a `Result` of such values.
+    ///
+    /// - Parameter timeout: How long to keep trying.
+    /// - Throws: An error whose ``RaftError/outcome`` covers all attempts. If it is unknown, the command may have been
+    ///   applied or may be later, but never twice.
+    ///   - ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/cancelled``, ``RaftError/Code/stopped``, or
+    ///     ``RaftError/Code/notLeader`` at a node that was removed.
+    ///   - ``RaftError/Code/tooLarge``, ``RaftError/Code/corrupt``, ``RaftError/Code/unsupportedByMembers``,
+    ///     ``RaftError/Code/outOfSpace``: the command was refused.
+    ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/replyDropped``, ``RaftError/Code/sessionExpired``: a reply
+    ///     was lost, and no session has it. `docs/reference/cluster.md` says when that can happen.
+    @discardableResult
+    public func write(
+        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+    ) async throws(RaftError) -> Machine.Output {
+        try await written(command, timeout)
+    }
+
+    /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
+    /// ``ReadConsistency/atLeast(_:)``, or use it as a fencing token.
+    public func writeWithID(
+        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+    ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {
+        try await writtenWithID(command, timeout)
+    }
+}
+
+extension RaftNode where Machine.Output == Void {
+    /// `write` for a state machine whose `apply` returns nothing.
+    public func write(_ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout) async throws(RaftError) {
+        try await written(command, timeout)
+    }
+
+    /// `writeWithID` for a state machine whose `apply` returns nothing.
+    public func writeWithID(
+        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+    ) async throws(RaftError) -> (output: Void, id: LogID) {
+        try await writtenWithID(command, timeout)
+    }
+}
+
+extension RaftNode {
+    /// `write` for any type of output. The public forms let the compiler refuse one that cannot be encoded.
+    package func written(
+        _ command: Machine.Command, _ timeout: Duration, entry: AppliedEntry? = nil
+    ) async throws(RaftError) -> Machine.Output {
+        let slot = PendingCallSlot()
+        let reply: EncodedReply = try await waiting(slot) { done in
+            if let call = beginWrite(command, timeout: timeout, entry: entry, completion: done) { slot.set(call) }
+        }
+        // The program's decoder runs in the caller's task, where it delays nobody else.
+        return try output(in: reply)
+    }
+
+    /// `writeWithID` for any type of output.
+    package func writtenWithID(
+        _ command: Machine.Command, _ timeout: Duration
+    ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {
+        let entry = AppliedEntry()
+        let output = try await written(command, timeout, entry: entry)
+        guard let id = entry.id else {
+            throw RaftError(
+                .replyDropped,
+                "the command was applied, but the leader has not named its entry; its release is older than 0.8.0, or the transport drops that field",
+                outcome: .unknown)
+        }
+        return (output, id)
+    }
+
+    /// `write` without a task. `completion` is called once, on any thread.
+    package func write(
+        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout, wantsID: Bool = false,
+        completion: @escaping @Sendable (Result<(output: Machine.Output, id: LogID?), RaftError>) -> Void
+    ) {
+        let entry = wantsID ? AppliedEntry() : nil
+        _ = beginWrite(command, timeout: timeout, entry: entry) { [self] result in
+            completion(Result { () throws(RaftError) in (try output(in: result.get()), entry?.id) })
+        }
+    }
+
+    private func output(in reply: EncodedReply) throws(RaftError) -> Machine.Output {
+        let bytes = try reply.bytes.get()
+        do {
+            guard let outputCodec else { throw RaftError(.corrupt, "it has no coder") }
+            return try outputCodec.decode(bytes)
+        } catch {
+            let reason = (error as? UnencodableValue)?.reason ?? "\(error)"
+            throw RaftError(
+                .corrupt,
+                "the command was applied, but its output cannot be encoded and decoded again: \(reason). Correct the coding of \(Machine.Output.self)",
+                outcome: .unknown)
+        }
+    }
+}

@@ -1,0 +1,189 @@
+// Sends what the ``WriteQueue`` has ready, and tells it the answers. Attempts begin on the node's loop, so the commands of
+// many tasks share a proposal.
+
+/// A ``WriteQueue``, and when it is looked at next.
+struct WriteSchedule {
+    var queue: WriteQueue
+    var pause = RetryPause()
+    /// Whether a look is posted to the loop.
+    var isPosted = false
+    var hasEnded = false
+
+    /// Returns whether the caller must post a look.
+    mutating func needsLook() -> Bool {
+        guard queue.hasWork, !isPosted, !pause.isRunning, !hasEnded else { return false }
+        isPosted = true
+        return true
+    }
+}
+
+extension RaftNode {
+    /// Queues a command. `completion` is called once, on any thread.
+    func beginWrite(
+        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?,
+        completion: @escaping @Sendable (Result<EncodedReply, RaftError>) -> Void
+    ) -> PendingCall? {
+        let write: QueuedWrite
+        do throws(RaftError) {
+            write = QueuedWrite(try encodedWrite(command), deadline: loop.now + timeout.bounded, entry: entry)
+            guard timeout > .zero else {
+                throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
+            }
+            guard openCalls.begin() else { throw stopped }
+        } catch {
+            completion(.failure(error))
+            return nil
+        }
+        let call = PendingWrite { [writes, openCalls] result in
+            completion(result.mapError { error in writes.withLock { _ in write.finalError(error) } })
+            openCalls.end()
+        }
+        write.call = call
+        let (hasEnded, needsLook) = writes.withLock { schedule in
+            if !schedule.hasEnded { schedule.queue.add(write) }
+            return (schedule.hasEnded, schedule.needsLook())
+        }
+        if hasEnded { call.fail(stopped) }
+        if needsLook { postLook() }
+        deadlines.add(call, within: timeout, "there was no result")
+        return call
+    }
+
+    private func encodedWrite(_ command: Machine.Command) throws(RaftError) -> EncodedCommand {
+        guard outputCodec != nil else {
+            throw RaftError(.invalidConfiguration, "\(Machine.Output.self) cannot be encoded; make it Codable")
+        }
+        let bytes = try encode(command, after: [])
+        if let refusal = traps?.refusal(of: bytes[...], for: Machine.self) { throw refusal }
+        var encoded = EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: nil)
+        encoded.requiredFeature = command.requiredFeature
+        encoded.trace = trace(ProposalOptions())?.span
+        return encoded
+    }
+
+    /// Answers the commands that wait when the node ends. The node answers those that are under way itself.
+    func failWritesAtEnd() {
+        onEnd { [writes, stopped] in
+            let left = writes.withLock { schedule in
+                schedule.hasEnded = true
+                return schedule.queue.takeAll()
+            }
+            for write in left { write.call?.fail(stopped) }
+        }
+    }
+
+    var stopped: RaftError { RaftError(.stopped, "node \(settings.id) has stopped, or is stopping") }
+
+    // MARK: Sending
+
+    private func postLook() { loop.post(Block { [self] in look() }) }
+
+    private func look() {
+        let (obstacle, isRemoved, version) = withStatus { ($0.obstacle, $0.isRemoved, $0.clusterVersion) }
+        writes.withLock { $0.isPosted = false }
+        if let obstacle {
+            guard isRemoved else { return continueWrites(afterPause: true) { $0.hold(because: obstacle) } }
+            for write in writes.withLock({ $0.queue.takeAll() }) { write.call?.fail(obstacle) }
+            return
+        }
+        let inSessions = hasSessions(at: version)
+        let (ready, commands, registers) = writes.withLock { schedule in
+            let (ready, registers) = schedule.queue.takeReady(inSessions: inSessions)
+            return (ready, ready.map(\.command), registers)
+        }
+        if registers { register() }
+        // A batch is answered as a whole, so a large one would hold back its first replies.
+        let limit = groupLimits(for: ProposalOptions(forwarding: .toLeader())).count
+        var start = 0
+        while start < ready.count {
+            let most = min(start + limit, ready.count)
+            let end = max(start + 1, ready[start..<most].firstIndex { $0.entry != nil } ?? most)
+            attempt(Array(ready[start..<end]), Array(commands[start..<end]))
+            start = end
+        }
+    }
+
+    /// Whether every member remembers the replies of this state machine.
+    private func hasSessions(at version: ClusterVersion) -> Bool {
+        guard Machine.sessions != .none else { return false }
+        guard let demand = settings.environment.plainOutputs, version < .plainOutputs else { return true }
+        demand.note()
+        return false
+    }
+
+    private func register() {
+        let options = ProposalOptions(timeout: Self.defaultTimeout, forwarding: .toLeader())
+        registerSession(for: nil, options) { [self] result in
+            var failed: [QueuedWrite] = []
+            let isFinal = result.failure.map { !isTemporary($0) } ?? false
+            continueWrites(afterPause: result.failure != nil) { queue in
+                queue.noteRegistration(of: try? result.get())
+                if isFinal {
+                    failed = queue.takeAll()
+                } else if let error = result.failure {
+                    queue.hold(because: error)
+                }
+            }
+            if let error = result.failure { for write in failed { write.call?.fail(error) } }
+        }
+    }
+
+    /// - Parameter batch: a command whose caller wants the entry is alone.
+    private func attempt(_ batch: [QueuedWrite], _ commands: [EncodedCommand]) {
+        guard let codec = outputCodec, let deadline = batch.lazy.map(\.deadline).max() else { return }
+        let options = ProposalOptions(timeout: deadline - loop.now, forwarding: .toLeader())
+        propose(commands, options: options, entry: batch[0].entry) { output in
+            .success(codec.encode(output))
+        } completion: { [self] replies in
+            note(replies, to: batch)
+        }
+    }
+
+    // MARK: Answers
+
+    private func note(_ replies: [EncodedReply], to batch: [QueuedWrite]) {
+        let failures = replies.map { reply -> (error: RaftError, isTemporary: Bool)? in
+            if case .failure(let error) = reply { (error, isTemporary(error)) } else { nil }
+        }
+        var ended: [(write: QueuedWrite, error: RaftError)] = []
+        continueWrites(afterPause: failures.contains { $0?.isTemporary == true }) { queue in
+            for (write, failure) in zip(batch, failures) {
+                guard let failure else {
+                    queue.noteSuccess(of: write)
+                    continue
+                }
+                guard let error = queue.note(failure.error, of: write, isTemporary: failure.isTemporary) else {
+                    continue
+                }
+                ended.append((write, error))
+            }
+        }
+        for at in batch.indices where failures[at] == nil { batch[at].call?.succeed(replies[at]) }
+        for (write, error) in ended { write.call?.fail(error) }
+    }
+
+    private func isTemporary(_ error: RaftError) -> Bool {
+        // Until it has caught up, the node may not know the version that the cluster has reached.
+        if error.code == .unsupportedByMembers { return !gate.isOpen }
+        return RetryPolicy.isTemporary(forWrite: error)
+    }
+
+    /// Changes the queue, and sees to it that what waits there is sent.
+    private func continueWrites(afterPause: Bool, _ change: (inout WriteQueue) -> Void) {
+        var (pause, needsLook, left): (Duration?, Bool, [QueuedWrite]) = (nil, false, [])
+        writes.withLock { schedule in
+            change(&schedule.queue)
+            if schedule.hasEnded { left = schedule.queue.takeAll() }
+            if afterPause, schedule.queue.hasWork { pause = schedule.pause.begin(now: loop.now) }
+            needsLook = schedule.needsLook()
+        }
+        for write in left { write.call?.fail(stopped) }
+        if needsLook { postLook() }
+        guard let pause else { return }
+        let resume = Block { [self] in
+            writes.withLock { $0.pause.end(now: loop.now) }
+            look()
+        }
+        loop.after(pause, resume)
+    }
+}

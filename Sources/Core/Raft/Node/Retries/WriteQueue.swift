@@ -1,0 +1,126 @@
+internal import DequeModule
+
+/// The commands of `write` at one node: which may be sent, with which numbers, and which are sent again. Pure.
+///
+/// A command is *open* from when it gets its number until its last attempt has ended. Only as many are open as the node can
+/// forward at once. The others wait in the order of their calls, so a burst slows its callers and fails none.
+///
+/// Invariant: a command that may have had an effect is sent again only with the same number in the same session.
+struct WriteQueue {
+    private var sessions: SessionPool
+    private var waiting: Deque<QueuedWrite> = []
+    /// Open commands between two attempts.
+    private var refused: [QueuedWrite] = []
+    private var openCount = 0
+    private var openBytes = 0
+    private var isRegistering = false
+    private var random: RandomSource
+
+    private let maximumCount: Int
+    private let maximumBytes: Int
+    private let maximumSessions: Int
+
+    init(_ settings: Configuration, seed: UInt64) {
+        let perSession = max(1, min(ClientSession.capacity, settings.maximumSessionReplies / 2))
+        sessions = SessionPool(maximumOpen: perSession)
+        random = RandomSource(seed: seed)
+        maximumCount = min(settings.maximumForwardedCalls, settings.maximumWaitingCalls)
+        maximumBytes = settings.maximumForwardedBytes
+        // The members must not displace each other's sessions, nor those of clients.
+        maximumSessions = max(1, min(maximumCount / perSession, settings.maximumSessions / 16))
+    }
+
+    /// Whether any command waits for an attempt.
+    var hasWork: Bool { !waiting.isEmpty || !refused.isEmpty }
+
+    mutating func add(_ write: QueuedWrite) { waiting.append(write) }
+
+    // MARK: Sending
+
+    /// Returns the commands to send now, and whether to register a session for those that stay.
+    mutating func takeReady(inSessions: Bool) -> (writes: [QueuedWrite], registers: Bool) {
+        var ready: [QueuedWrite] = []
+        for write in exchange(&refused, with: []) {
+            if write.isSettled { close(write) } else { ready.append(write) }
+        }
+        var registers = false
+        while let write = waiting.first {
+            if !write.isSettled {
+                let fits = openCount == 0 || openBytes + Self.size(of: write) <= maximumBytes
+                guard openCount < maximumCount, fits else { break }
+                write.command.session = inSessions ? sessions.next() : nil
+                if inSessions, write.command.session == nil {
+                    registers = !isRegistering && sessions.sessions.count < maximumSessions
+                    break
+                }
+                openCount += 1
+                openBytes += Self.size(of: write)
+                ready.append(write)
+            }
+            waiting.removeFirst()
+        }
+        if registers { isRegistering = true }
+        for write in ready { write.isUnderWay = true }
+        return (ready, registers)
+    }
+
+    /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
+    mutating func hold(because obstacle: RaftError) {
+        for write in exchange(&refused, with: []) {
+            if write.isSettled { close(write) } else { refused.append(write) }
+        }
+        waiting.removeAll(where: \.isSettled)
+        for write in refused + waiting { write.lastRefusal = obstacle }
+    }
+
+    /// Removes all commands that wait for an attempt.
+    mutating func takeAll() -> [QueuedWrite] {
+        for write in refused { close(write) }
+        return exchange(&refused, with: []) + exchange(&waiting, with: [])
+    }
+
+    // MARK: Answers
+
+    mutating func noteSuccess(of write: QueuedWrite) {
+        // It stays under way for a caller that gives up at this moment.
+        close(write)
+    }
+
+    /// Returns the error for the caller; nil if the command will be sent again.
+    ///
+    /// - Parameter isTemporary: whether another attempt may succeed.
+    mutating func note(_ error: RaftError, of write: QueuedWrite, isTemporary: Bool) -> RaftError? {
+        write.isUnderWay = false
+        write.lastRefusal = error
+        let session = write.command.session?.session
+        // After a dropped reply another sender may hold the session: see ``ClientSession``.
+        if let session, error.code == .sessionExpired || error.code == .replyDropped { sessions.forget(session) }
+        // An expired session's error speaks for earlier attempts too, but this queue knows them better.
+        if error.outcome == .unknown, error.code != .sessionExpired { write.isInDoubt = true }
+
+        if isTemporary, session != nil {
+            refused.append(write)
+            return nil
+        }
+        close(write)
+        guard isTemporary || error.code == .sessionExpired, !write.isInDoubt else { return error }
+        waiting.prepend(write)
+        return nil
+    }
+
+    /// Ends the registration that ``takeReady(inSessions:)`` has asked for.
+    ///
+    /// - Parameter session: nil if it has failed.
+    mutating func noteRegistration(of session: SessionID?) {
+        isRegistering = false
+        if let session { sessions.add(session, random: Double(random.next() >> 11) * 0x1p-53) }
+    }
+
+    private mutating func close(_ write: QueuedWrite) {
+        openCount -= 1
+        openBytes -= Self.size(of: write)
+        if let request = write.command.session { sessions.answered(request) }
+    }
+
+    private static func size(of write: QueuedWrite) -> Int { write.command.bytes.count + SessionRequest.headerSize }
+}
