@@ -49,6 +49,8 @@ package struct NodeEnvironment: Sendable {
     var dataForm: DataForm?
     /// Set by the node if its state machine has sessions, and its outputs are no ``ReplicatedOutput``.
     var plainOutputs: PlainOutputDemand?
+    /// Set by the node if its state machine applies the members.
+    var appliedMembers: AppliedMembers?
     /// A leader raises the cluster to it as soon as all can read it, unless the version is held.
     package var wantedVersion: ClusterVersion?
     /// The application version that each new message of actors needs. Members may differ in it, so no entry may depend on it.

@@ -77,6 +77,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
         configuration.environment.plainOutputs =
             replicatedOutputType == nil && Machine.sessions != .none ? PlainOutputDemand() : nil
+        configuration.environment.appliedMembers = AppliedMembers(of: Machine.self)
+        try configuration.environment.appliedMembers?.validate(applicationVersion: configuration.applicationVersion)
         try configuration.validate()
         configuration = configuration.bounded
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {

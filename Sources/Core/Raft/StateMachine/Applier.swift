@@ -89,6 +89,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     @exclusivity(unchecked) private var trapped: TrappedEntries
     private let digester: StateDigester
     private let replayChecker: ReplayChecker?
+    private let appliedMembers = AppliedMembers(of: Machine.self)
 
     /// - Parameter passedEntries: see ``TrappedEntries/init(skipped:passed:)``.
     init(
@@ -174,7 +175,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let first = lastAppliedID.index.next
         let through = min(last, runEnd(from: first))
         let batch = try reader.readNow(from: first, through: through, maximumBytes: settings.maximumApplyBytes)
-        apply([batch], calls: [], mayWait: mayWait)
+        let end = appliedMembers?.runEnd(in: [batch], notBeyond: through) ?? through
+        apply([batch.prefix(through: end) ?? batch], calls: [], mayWait: mayWait)
         if let failure { throw failure }
     }
 
@@ -388,7 +390,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 return
             }
             runs.removeFirst()
-            let end = runEnd(from: run.first)
+            let limit = runEnd(from: run.first)
+            let end = appliedMembers?.runEnd(in: entries, notBeyond: limit) ?? limit
             if run.through > end {
                 let (now, later) = run.cut(through: end)
                 runs.prepend(later)
@@ -465,15 +468,16 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                     CommittedRun(first: first.firstIndex, through: through.index, entries: given, calls: all))
             }
             run = try traps.applying(entries, to: Machine.self, progress: failedCommand) {
+                if let members = appliedMembers?.members(in: entries) {
+                    try machine.applyMembers(members, of: commandBatch(entries))
+                    return nil
+                }
                 if entries.contains(where: \.mayHoldSessions) {
                     return try sessions.apply(
                         entries, to: &machine, into: &outputs, applicationVersion: applicationVersion,
                         clusterVersion: clusterVersion, hasCallers: !calls.isEmpty)
                 }
-                try machine.apply(
-                    CommandBatch<Machine.Command>(
-                        entries, applying: [], failure: failedCommand, version: applicationVersion,
-                        clusterVersion: clusterVersion), into: &outputs)
+                try machine.apply(commandBatch(entries), into: &outputs)
                 return nil
             }
         } catch let reason as RunPostponed {
@@ -504,6 +508,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if let run { sessions.resume(calls, entries, run, outputs: outputs) } else { resume(calls, entries) }
         calls.last?.call.endRun()
         if sessions.hasLargeReplies { sessions.limitReplies(in: self) }
+    }
+
+    private func commandBatch(_ entries: [EntryBatch]) -> CommandBatch<Machine.Command> {
+        CommandBatch(
+            entries, applying: [], failure: failedCommand, version: applicationVersion, clusterVersion: clusterVersion)
     }
 
     @inline(never)

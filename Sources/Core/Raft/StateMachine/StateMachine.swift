@@ -91,6 +91,29 @@ public protocol StateMachine: SendableMetatype {
     /// whether the state was built from commands or from a snapshot.
     var stateDigest: UInt64? { get }
 
+    // MARK: Members
+
+    /// The ``Configuration/applicationVersion`` from which ``applyMembers(_:at:)`` is called, or nil (the default) for never.
+    ///
+    /// Use 0 if the first release of your program has that method. Otherwise use the new version of the release that adds
+    /// it: earlier entries then replay as before, and the calls begin once every member runs that release. Never change the
+    /// value afterwards. Declare it with its type, `UInt32?`, or Swift takes it for another property.
+    static var appliesMembersFromVersion: UInt32? { get }
+
+    /// Applies one committed configuration, in the log's order between the commands. It must be as deterministic as
+    /// ``apply(_:at:)``.
+    ///
+    /// It is called for the entry that brings the cluster to ``appliesMembersFromVersion``, and for every later
+    /// configuration, even if only an address or a setting has changed. After a recovery or a restore, it is called before
+    /// the first command. A node that `members` does not contain is removed. A voter that is leaving stays a member until
+    /// the change can no longer be undone.
+    ///
+    /// The entry is in no ``CommandBatch``. A state machine with files of its own stores `id` as its ``lastApplied``,
+    /// atomically with its changes.
+    ///
+    /// - Throws: Only if the state machine cannot continue. The node then stops, and the entry cannot be skipped.
+    mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws
+
     // MARK: Sessions
 
     /// How the state machine supports client sessions. One that lives in memory need not do anything: its sessions are
@@ -200,6 +223,11 @@ extension StateMachine {
     public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot { try snapshot() }
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         throw RaftError(.snapshotFailed, "\(Self.self) cannot restore snapshots")
+    }
+
+    public static var appliesMembersFromVersion: UInt32? { nil }
+    public mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws {
+        throw RaftError(.stateMachine, "\(Self.self) sets appliesMembersFromVersion; implement applyMembers(_:at:)")
     }
 
     public static var sessions: SessionSupport { .rebuilt }

@@ -181,6 +181,14 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         isolation?.finish(&context)
     }
 
+    // MARK: Members
+
+    public static var appliesMembersFromVersion: UInt32? { Machine.appliesMembersFromVersion }
+
+    public mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws {
+        try application.applyMembers(members, at: id)
+    }
+
     // MARK: Snapshots
 
     public mutating func snapshot() throws -> StateSnapshot { try snapshot(for: .max) }

@@ -9,3 +9,9 @@ struct Counter: StateMachine {
 
     // block: static let makesSnapshots
 }
+
+struct Jobs: StateMachine {
+    mutating func apply(_ command: Add, at id: LogID) -> Int { owners.count }
+
+    // block: static let appliesMembersFromVersion
+}

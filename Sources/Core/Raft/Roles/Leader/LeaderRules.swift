@@ -27,7 +27,7 @@ struct LeaderRules: RoleRules {
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private(set) var gathered: [Proposal] = []
     private var gatheredBytes = 0
-    /// The index of the blank entry that begins this term. Until it is committed, this leader cannot know which older
+    /// The index of the entry that begins this term. Until it is committed, this leader cannot know which older
     /// entries are committed (Raft §8).
     private(set) var openingIndex: LogIndex = 0
     var nextHeartbeat: Instant = .zero
@@ -54,7 +54,11 @@ struct LeaderRules: RoleRules {
         leadership.timers.since = state.now
         leadership.term = state.currentTerm
         for digest in state.digests.list { compare(digest, of: state.me, &effects) }
-        appendBlank(&state, &effects)
+        if let configuration = openingConfiguration(state) {
+            enter(configuration, &state, &effects)
+        } else {
+            appendBlank(&state, &effects)
+        }
         effects.add(.setStreams(to: peers))
         nextHeartbeat = state.now + state.timing.heartbeatInterval
         nextSessionSweep = state.now + state.settings.sessionTimeout / 4

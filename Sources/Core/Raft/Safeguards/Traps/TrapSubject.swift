@@ -99,6 +99,7 @@ package struct TrapSubject: Hashable, Sendable {
     static let digestingState = TrapSubject(.state, key: "digest", text: "stateDigest")
     static let restoringState = TrapSubject(.state, key: "restore", text: "decoding a snapshot")
     static let applyingRun = TrapSubject(.state, key: "apply", text: "applying a batch of commands")
+    static let applyingMembers = TrapSubject(.state, key: applyingRun.key, text: "applyMembers")
 
     package static func migration(to version: UInt32) -> TrapSubject {
         TrapSubject(.state, key: applyingRun.key, text: "the migration to version \(version)")
