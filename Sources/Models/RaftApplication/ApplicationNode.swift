@@ -149,7 +149,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         return requiredVersion < first && raft.withStatus { $0.applicationVersion < first }
     }
 
-    private func entry(_ command: Machine.Command, for caller: String?) -> HostedCommand<Machine.Command> {
+    func entry(_ command: Machine.Command, for caller: String?) -> HostedCommand<Machine.Command> {
         let first = Machine.firstVersion
         if mayBeBare(command.requiredVersion) {
             var bytes: [UInt8] = []

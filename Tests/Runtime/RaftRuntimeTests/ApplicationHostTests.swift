@@ -78,6 +78,19 @@ struct ApplicationHostTests {
         #expect(error?.code == code && error?.message.contains(text) == true, "\(String(describing: error))")
     }
 
+    @Test("An application has the write and the query of a node, and a written command can set a timer")
+    func write() async throws {
+        try await host { host in
+            try await host.create("a", on: [1], timeout: patience)
+            let node = try await host.group("a")
+            #expect(try await node.write(.add(2), timeout: patience) == 2)
+            let (total, id) = try await node.writeWithID(.addLater(3, .zero), timeout: patience)
+            #expect(total == 2)
+            #expect(try await node.query(.atLeast(id.index)) { $0.total } >= 2)
+            try await node.until(within: patience) { $0.total == 5 }
+        }
+    }
+
     @Test("Effects run with the name of their group, also after a restart, and in a group that is created later")
     func effects() async throws {
         try await host { host in
