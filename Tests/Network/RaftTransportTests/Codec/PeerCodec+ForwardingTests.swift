@@ -33,6 +33,16 @@ struct PeerCodecForwardingTests {
         #expect(try across(reply) == reply)
     }
 
+    @Test("A request can ask for its command's entry, and the reply names it")
+    func entry() throws {
+        var request = ForwardRequest(sender: 2, id: 7, kind: .command, payload: [1])
+        request.wantsEntry = true
+        #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.forward(request))) == .forward(request))
+        var reply = ForwardReply(id: 7, result: .success([1]))
+        reply.entry = LogID(term: Term(1 << 40), index: LogIndex(1 << 50))
+        #expect(try across(reply) == reply)
+    }
+
     @Test("Ends that do not divide the bytes are refused", arguments: [[3], [1, 2], [1, 4], [2, 1, 3], [4, 3]])
     func wrongEnds(_ ends: [Int]) {
         #expect(throws: RPCStatus.self) { try PeerCodec.decodeRequest(PeerCodec.encode(Self.batch(ends: ends))) }

@@ -82,6 +82,6 @@ struct ForwardedWritesTests {
         let error = #expect(throws: RaftError.self) {
             try writes(of: Plain.self).checkedProposal(request(.command, bytes)) { _ in }
         }
-        #expect(error?.message.contains("ReplicatedOutput") == true)
+        #expect(error?.message.contains("cannot be encoded") == true)
     }
 }

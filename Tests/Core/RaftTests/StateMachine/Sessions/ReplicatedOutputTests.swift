@@ -6,7 +6,7 @@ import Testing
 struct ReplicatedOutputTests {
     private func check<Output: ReplicatedOutput & Equatable>(_ outputs: Output...) throws {
         let codec = try #require(OutputCodec<Output>.found)
-        for output in outputs { #expect(try codec.decode(codec.encode(output)) == output) }
+        for output in outputs { #expect(try codec.decode(codec.encode(output)[...]) == output) }
     }
 
     @Test("Numbers, booleans, strings, bytes and optionals survive encoding and decoding")
@@ -31,9 +31,10 @@ struct ReplicatedOutputTests {
         #expect(throws: RaftError.self) { try Int?(decoding: [1, 1]) }
     }
 
-    @Test("Other output types have no codec, so their state machines have no sessions")
+    @Test("Void has a codec without declaring one, and a type that cannot be encoded has none")
     func unknown() {
         struct Strange: Sendable {}
         #expect(OutputCodec<Strange>.found == nil)
+        #expect(OutputCodec<Void>.found != nil && OutputCodec<Void>.declared == nil)
     }
 }
