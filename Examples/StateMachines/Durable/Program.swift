@@ -42,12 +42,11 @@ struct Voting: Service {
     let logger: Logger
 
     func run() async {
-        let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
         await cancelWhenGracefulShutdown {
             while !Task.isCancelled {
                 do {
-                    let votes = try await node.propose(.init(name: "ann"), options: options)
-                    let counts = try await node.read(timeout: .seconds(5)) { $0.counts }
+                    let votes = try await node.write(.init(name: "ann"))
+                    let counts = try await node.query { $0.counts }
                     logger.info("ann has \(votes) votes; a read sees \(counts)")
                 } catch {
                     logger.warning("no answer: \(error)")

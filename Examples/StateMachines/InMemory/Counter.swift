@@ -29,10 +29,8 @@ struct Example {
             try await node.start()
             nodes.append(node)
         }
-        let elected = try await nodes[0].untilLeader(within: .seconds(10))
-        let leader = nodes.first { $0.status.id == elected.id }!
-        let total = try await leader.propose(.init(5))  // committed, applied, its result
-        let fresh = try await leader.read { $0.total }  // linearizable
+        let total = try await nodes[0].write(.init(5))  // committed, applied, its result
+        let fresh = try await nodes[1].query { $0.total }  // linearizable
         print("total \(total), read \(fresh)")
         for node in nodes { await node.stop() }
     }

@@ -162,7 +162,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         /// The session does not exist: it expired, was closed, or was never registered. This attempt had no effect, but
         /// an earlier attempt of the same command may have.
         ///
-        /// Register a new session: see `docs/library/reads-and-writes.md`.
+        /// Check the state before you repeat the command. With a session of your own, register a new one.
         public static let sessionExpired = Code("sessionExpired")
         /// The command **was** applied, but its reply exceeded the session's limits and is gone. Or the client had
         /// already acknowledged the command's number, as when two clients hold one session; then the command may not

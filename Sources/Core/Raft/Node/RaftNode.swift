@@ -408,7 +408,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
 ///
 /// ```swift
 /// let total = try await withRaftNode(try RaftNode(configuration: …)) { node in
-///     try await node.propose(.init(5))
+///     try await node.write(.init(5))
 /// }
 /// ```
 ///

@@ -1,10 +1,10 @@
 // with: Examples/StateMachines/InMemory/Counter.swift
 import RaftRuntime
 
-func read(node: RaftNode<Counter>) async throws {
-    // block: let total
+func write(command: Counter.Add, node: RaftNode<Counter>) async throws {
+    // block: let total = try await node.write
 }
 
-func propose(command: Counter.Add, leader: RaftNode<Counter>) async throws {
-    // block: let session
+func query(node: RaftNode<Counter>) async throws {
+    // block: let total = try await node.query
 }

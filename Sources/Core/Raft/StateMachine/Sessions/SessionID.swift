@@ -60,7 +60,10 @@ public struct SessionCounts: Hashable, Sendable {
     public init() {}
 }
 
-/// The numbers of a client's commands. A client needs this to use a session.
+/// The numbers of a client's commands, for a session of your own. `RaftNode.write` needs none.
+///
+/// Keep the numbers in use within ``Configuration/maximumSessionReplies`` of the lowest unanswered one. Otherwise later
+/// commands can fill the session, and the lowest is refused for good. Never use a number for two commands.
 ///
 /// Call ``next()`` once for each command, and send the same request with every retry. Call ``answered(_:)`` when the
 /// reply has arrived, or when nobody will ask for it again.
