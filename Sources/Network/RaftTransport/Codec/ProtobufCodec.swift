@@ -84,6 +84,13 @@ public enum ProtobufCodec {
         let base = message.assumingMemoryBound(to: ProtobufCMessage.self)
         let (start, size) = (bytes.count, protobuf_c_message_get_packed_size(base))
         let needed = start + size + reserve
+        if start == 0, needed > bytes.capacity {
+            // A debug build would need a fifth of a second for each megabyte of the zeros below.
+            bytes = [UInt8](unsafeUninitializedCapacity: needed) { buffer, count in
+                count = protobuf_c_message_pack(base, buffer.baseAddress)
+            }
+            return
+        }
         // `reserveCapacity` grows to the exact size, which would copy a batch again for each message in it.
         if needed > bytes.capacity { bytes.reserveCapacity(max(needed, 2 * start)) }
         bytes.append(contentsOf: repeatElement(0, count: size))
