@@ -22,11 +22,16 @@ extension HostWire {
 
         var isMoving: Bool { light.next != nil || bulk.next != nil }
 
+        /// Whether so many replies wait that this host must take no forwarded writes from the other one.
+        package var isBacklogged: Bool { bulk.stream?.isBacklogged ?? false }
+
         package func send(_ bytes: [UInt8], isBulk: Bool) {
             let lane = isBulk ? bulk : light
             guard let stream = (dialled == nil ? nil : lane.next) ?? lane.stream else { return }
             let bytes = stream.outbox.wireVersion == .first ? ReleasedWire.batch.toReleased(bytes) : bytes
-            guard !stream.send(bytes), !stream.isEnded else { return }
+            // The host that has accepted the connection sends only replies.
+            let isSent = isBulk && dialled == nil ? stream.sendReply(bytes) : stream.send(bytes)
+            guard !isSent, !stream.isEnded else { return }
             stream.end(
                 RPCStatus(.resourceExhausted, "\(bytes.count) bytes could not be sent: the host reads too slowly"))
         }

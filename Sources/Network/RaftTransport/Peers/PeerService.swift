@@ -154,6 +154,8 @@ private final class LinkReceiver: RPCStreamHandler, @unchecked Sendable {
 
     func streamReceived(_ message: [UInt8], on stream: RPCStream) {
         stream.consumed(message.count)
+        // The server is stopping, and only sends the replies that wait.
+        guard stream.flow.ending == nil else { return }
         let node = admitted.hello.node
         do throws(RPCStatus) {
             guard receiver.admit(admitted.hello) == .accepted else {
@@ -171,6 +173,13 @@ private final class LinkReceiver: RPCStreamHandler, @unchecked Sendable {
             }
             let path = self.path ?? StreamReplyPath(stream)
             self.path = path
+            if case .forward(let write) = request {
+                stream.flow.drainsAtStop = true
+                guard !stream.isBacklogged else {
+                    for refusal in write.backlogRefusals { path.send(.forward(refusal)) }
+                    return
+                }
+            }
             receiver.receive(request, reply: path)
         } catch {
             // The sender is faulty or hostile, so end the whole connection.
@@ -188,7 +197,7 @@ private final class LinkReceiver: RPCStreamHandler, @unchecked Sendable {
 }
 
 /// Sends replies on the stream of the request. They are small and urgent, except for the results of forwarded writes,
-/// which may be large and are sent in normal order.
+/// which may be large and wait for room, in order.
 private final class StreamReplyPath: ReplyPath {
     private let stream: RPCStream
     init(_ stream: RPCStream) { self.stream = stream }
@@ -196,8 +205,12 @@ private final class StreamReplyPath: ReplyPath {
     var isReusable: Bool { true }
 
     func send(_ reply: PeerReply) {
-        let isForward = if case .forward = reply { true } else { false }
-        guard !stream.send(PeerCodec.encode(reply), isUrgent: !isForward), !stream.isEnded, isForward else { return }
+        guard !stream.isEnded else { return }
+        guard case .forward = reply else {
+            stream.send(PeerCodec.encode(reply), isUrgent: true)
+            return
+        }
+        guard !stream.sendReply(PeerCodec.encode(reply)), !stream.isEnded else { return }
         // A caller waits for this reply. Ending the link tells it that the outcome is unknown.
         stream.end(
             RPCStatus(

@@ -58,6 +58,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private var stalledSince: NIODeadline?
     /// The last value of ``stalledSince``.
     private var lastBacklog = NIODeadline.uptimeNanoseconds(0)
+    /// The streams that have a backlog, by id, and since when each has got no credit.
+    private var backlogs: [UInt32: (stream: RPCStream, since: NIODeadline)] = [:]
     private let side: any ConnectionSide
     @exclusivity(unchecked) private(set) var queue = FrameQueue()
     private(set) var settings: PeerSettings.Limits?
@@ -81,6 +83,8 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
     private(set) var isUnread = false
     /// Whether the connection was lost without a proper close: the other process, its machine or the network failed.
     private(set) var isBroken = false
+    /// Whether the certificates of the connection have become invalid.
+    private(set) var isExpelled = false
     private var isPaused = false
     @exclusivity(unchecked) private var commands: [Command] = []
     /// When bytes last arrived.
@@ -149,6 +153,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         if settings == nil, now - begunAt > limits.handshakeTimeout.timeAmount {
             return fail("no settings arrived within \(limits.handshakeTimeout) after the handshake")
         }
+        backlogs = backlogs.filter { $0.value.stream.isBacklogged && !$0.value.stream.isEnded }
         if let reason = stallReason(at: now) {
             guard let memory else { return fail(reason) }
             memory.noteStall("\(reason); closing its connection")
@@ -194,6 +199,10 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             if now - stalledSince > timeout.timeAmount, !isSlow {
                 return "the other side has read none of the \(queue.byteCount) queued bytes for \(timeout)"
             }
+        }
+        // On a slow network credit is rare, but then the socket keeps taking queued bytes.
+        if backlogs.values.contains(where: { now - max($0.since, lastBacklog) > limits.stallTimeout.timeAmount }) {
+            return "the other side has taken none of the waiting replies for \(limits.stallTimeout)"
         }
         guard let memory, admission?.isArriving == true, !isPaused else { return nil }
         let timeout = memory.requestTimeout
@@ -255,6 +264,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         side.ended(reason, commands: waiting, self)
         memory?.close()
         attachment = nil
+        backlogs = [:]
         context = nil
     }
 
@@ -282,6 +292,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             fail("the other side closed the connection")
         }
         if event is Expulsion {
+            isExpelled = true
             // The exact reason is only logged here. The other side only learns that it must reconnect.
             side.perform(.retire("this connection's certificates are no longer valid; connect again"), self)
             drain()
@@ -525,6 +536,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             put(message, on: stream)
         } else {
             stream.flow.waiting.append(message)
+            if stream.isBacklogged, backlogs[stream.flow.id] == nil { backlogs[stream.flow.id] = (stream, .now()) }
         }
     }
 
@@ -538,6 +550,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
 
     func streamCredit(_ stream: RPCStream, _ more: UInt32) throws(MalformedFrame) {
         stream.flow.sendCredit += Int(more)
+        if more > 0 { backlogs[stream.flow.id]?.since = lastRead }
         guard stream.flow.sendCredit <= Int(UInt32.max) else {
             throw MalformedFrame("more credit than 32 bits can hold")
         }

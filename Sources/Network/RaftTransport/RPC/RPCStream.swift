@@ -22,10 +22,14 @@ public final class RPCStream: @unchecked Sendable {
         /// success.
         var ending: RPCStatus??
         var hasFinished = false
+        /// Whether a server that stops sends the waiting messages before it ends the stream.
+        var drainsAtStop = false
     }
 
-    /// The maximum number of bytes that wait in one stream.
+    /// The maximum number of bytes that wait in one stream. Only ``sendReply(_:)`` goes beyond it.
     static let maximumWaitingBytes = 16 << 20
+    /// How many replies may join one backlog. Refusals count too, so a peer cannot make them pile up without end.
+    static let maximumBacklogCount = 1 << 18
 
     let outbox: Outbox
     let method: Method
@@ -36,6 +40,8 @@ public final class RPCStream: @unchecked Sendable {
     /// The slot in the caller's quota, held until the stream ends.
     var place: CallSlot?
     private let waitingBytes = Atomic<Int>(0)
+    /// The number of replies that have joined the current backlog.
+    private let backlogCount = Atomic<Int>(0)
     private let ended = Atomic<Bool>(false)
 
     init(_ outbox: Outbox, _ method: Method, principal: Principal) {
@@ -66,6 +72,26 @@ public final class RPCStream: @unchecked Sendable {
         }
         return true
     }
+
+    /// Sends the reply to work that is done already, in order, however many bytes wait.
+    ///
+    /// The caller bounds the memory: it must begin no further work while the stream ``isBacklogged``. The connection
+    /// is closed if the other end takes nothing of a backlog for ``TransportLimits/stallTimeout``.
+    /// - Returns: false when the reply was not accepted: it is larger than 4 MiB, the stream has ended, or the backlog
+    ///   has too many replies.
+    func sendReply(_ message: [UInt8]) -> Bool {
+        guard !isEnded, message.count <= TransportLimits.hardMessageBytes else { return false }
+        if !isBacklogged {
+            backlogCount.store(0, ordering: .relaxed)
+        } else if backlogCount.add(1, ordering: .relaxed).newValue > Self.maximumBacklogCount {
+            return false
+        }
+        waitingBytes.add(message.count, ordering: .relaxed)
+        return outbox.post(.send(self, message, isUrgent: false))
+    }
+
+    /// Whether more than ``maximumWaitingBytes`` wait.
+    var isBacklogged: Bool { waitingBytes.load(ordering: .relaxed) > Self.maximumWaitingBytes }
 
     /// Signals that this end sends nothing more after the messages sent so far. On the server's side this ends the
     /// stream with success.

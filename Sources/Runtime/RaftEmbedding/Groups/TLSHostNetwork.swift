@@ -29,6 +29,8 @@ private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked S
 
     init(session: HostWire.Session?) { self.session = session }
 
+    var isBacklogged: Bool { session?.isBacklogged ?? false }
+
     func send(_ messages: [HostMessage], isBulk: Bool) {
         session?.send(HostCodec.encode(messages, compressor), isBulk: isBulk)
     }

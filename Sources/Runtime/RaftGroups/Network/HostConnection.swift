@@ -46,13 +46,19 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
     }
 
     var isOpen: Bool { channel != nil }
+    var isBacklogged: Bool { channel?.isBacklogged ?? false }
     var sortedLinks: [Link] { links.values.sorted { $0.id < $1.id } }
 
     // MARK: Sending
 
-    func send(_ message: HostMessage) {
+    /// - Parameter isBulk: whether a host that replies must use the bulk lane, however small the message is.
+    func send(_ message: HostMessage, isBulk: Bool = false) {
         guard !isEnded else { return }
-        if !isDialled, message.byteCount > Link.largeBytes { bulk.append(message) } else { light.append(message) }
+        if !isDialled, isBulk || message.byteCount > Link.largeBytes {
+            bulk.append(message)
+        } else {
+            light.append(message)
+        }
         if light.count >= Self.maximumLightCount, let channel { flush(&light, to: channel, isBulk: false) }
         post()
     }

@@ -547,6 +547,10 @@ final class HostConnections: @unchecked Sendable {
         guard receiver.admit(hello) == .accepted else {
             return link.end(LinkEnd("the members have changed since the link was opened"), tellsOtherEnd: true)
         }
+        if case .forward(let write) = request, link.connection?.isBacklogged == true {
+            for refusal in write.backlogRefusals { link.send(.forward(refusal)) }
+            return
+        }
         link.rests = request.rests
         if case .snapshot = request { (hasReceivedSnapshot, link.transport.hasReceivedSnapshot) = (true, true) }
         receiver.receive(request, reply: link)

@@ -17,6 +17,12 @@ package protocol HostChannel: AnyObject, Sendable {
     func send(_ messages: [HostMessage], isBulk: Bool)
     /// The listener hears nothing more.
     func close(_ reason: String)
+    /// Whether so many replies wait in the bulk lane that no forwarded writes may be taken. False by default.
+    var isBacklogged: Bool { get }
+}
+
+extension HostChannel {
+    package var isBacklogged: Bool { false }
 }
 
 package protocol HostListener: AnyObject, Sendable {

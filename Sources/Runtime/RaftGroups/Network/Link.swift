@@ -9,6 +9,8 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     static let largeBytes = 32 << 10
     /// So do all further requests of a link that sends this much in a heartbeat interval.
     private static let busyBytes = 64 << 10
+    /// The reply to a forwarded write travels there above this size, because thousands may be sent at once.
+    private static let largeOutputBytes = 1 << 10
     private static let maximumEarlyCount = 64
 
     let id: UInt64
@@ -36,6 +38,8 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
     private var early: [PeerRequest] = []
     private var sent = (beat: 0, byteCount: 0)
     private var isBusy: Bool
+    /// Whether a reply has used the bulk lane. The link's end must not overtake it.
+    private var hasBulkReplies = false
 
     init(
         _ id: UInt64, with host: NodeID, _ transport: ReplicaTransport, observer: (any PeerLinkObserver)? = nil,
@@ -90,6 +94,9 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
             sent.byteCount += size
             if size > Self.largeBytes || sent.byteCount > Self.busyBytes { isBusy = true }
             if isBusy { connection.send(inTurn: message, of: self) } else { connection.send(message) }
+        case .reply(_, .forward) where message.byteCount > Self.largeOutputBytes || connection.isBacklogged:
+            hasBulkReplies = true
+            connection.send(message, isBulk: true)
         default: connection.send(message)
         }
     }
@@ -115,7 +122,7 @@ final class Link: PeerLink, ReplyPath, @unchecked Sendable {
         isEnded = true
         if let connection = connection.take() {
             connection.links[id] = nil
-            if tellsOtherEnd { connection.send(.close(link: id, end)) }
+            if tellsOtherEnd { connection.send(.close(link: id, end), isBulk: hasBulkReplies) }
         }
         (backlog, early) = ([], [])
         transport.forget(self)

@@ -20,6 +20,9 @@ final class ServerSide: ConnectionSide {
     /// The highest stream id received.
     private var lastStream: UInt32 = 0
     private var retiring: String?
+    /// Whether the caller closes the retiring connection, which it does when its last stream has ended. If this side
+    /// did, the caller's next credit would reset the socket, and the replies in its buffer would be lost.
+    private var awaitsClose = false
     /// When the last call arrived or was answered.
     private var lastUse = NIODeadline.now()
     /// The calls that were answered since one was timed.
@@ -213,6 +216,12 @@ final class ServerSide: ConnectionSide {
                     head: .bytes(Wire.bytes(lastStream) + Wire.statusHead(RPCStatus(.unavailable, reason)))))
             // Calls have until the listener's deadline to finish. Streams would never end by themselves.
             for case .stream(let stream) in open.sorted.map(\.value) {
+                if stream.flow.drainsAtStop, !connection.isExpelled {
+                    awaitsClose = true
+                    connection.streamFinish(stream, RPCStatus(.unavailable, reason))
+                    if stream.flow.hasFinished { end(stream, RPCStatus(.unavailable, reason), connection) }
+                    continue
+                }
                 connection.drop(stream.flow.id)
                 answer(stream.flow.id, .failure(RPCStatus(.unavailable, reason)), connection)
                 end(stream, RPCStatus(.unavailable, reason), connection)
@@ -234,7 +243,7 @@ final class ServerSide: ConnectionSide {
 
     /// Closes a retiring connection once its last answer has been written.
     private func closeIfDone(_ connection: Connection) {
-        guard let retiring, open.isEmpty else { return }
+        guard let retiring, open.isEmpty, !awaitsClose else { return }
         let bound = NIOLoopBound(connection, eventLoop: connection.eventLoop)
         connection.eventLoop.execute {
             if bound.value.hasWrittenAll { bound.value.fail(retiring) }
