@@ -39,11 +39,12 @@ public struct RecoveredLog: Sendable {
     public var configurations: [(id: LogID, payload: [UInt8])]
     /// The incarnation of the data directory. It never changes as long as the data exists.
     public var incarnation: Incarnation
-    /// The approximate size of the kept entries, in bytes. If it is 0, only entries written from then on count towards
-    /// ``SnapshotPolicy/logBytes``, and a node that restarts often builds no snapshot because of its log size.
+    /// The approximate size of the kept entries, in bytes. If it is left at 0, only entries written from then on count
+    /// towards ``SnapshotPolicy/logBytes``, and a node that restarts often builds no snapshot because of its log size.
     public var byteCount = 0
 
     /// Creates the result of ``LogStore/open()`` for a custom store. Each parameter is described at its property.
+    /// Set ``byteCount`` afterwards.
     public init(
         hardState: HardState, purged: LogID, termStarts: [LogID], last: LogID,
         configurations: [(id: LogID, payload: [UInt8])], incarnation: Incarnation

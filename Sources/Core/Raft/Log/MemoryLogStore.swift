@@ -23,9 +23,11 @@ public final class MemoryLogStore: LogStore {
             let starts = contents.tail.terms.starts.map {
                 $0.index > purged.index ? $0 : LogID(term: $0.term, index: purged.index.next)
             }
-            return RecoveredLog(
+            var recovered = RecoveredLog(
                 hardState: contents.hardState, purged: purged, termStarts: starts,
                 last: contents.tail.last, configurations: contents.configurations, incarnation: incarnation)
+            recovered.byteCount = contents.tail.byteCount
+            return recovered
         }
     }
 

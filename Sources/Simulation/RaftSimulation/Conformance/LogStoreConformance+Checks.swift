@@ -15,9 +15,13 @@ extension LogStoreConformance {
         case .refusals: try refusals(session)
         case .purges: try purges(session)
         case .purgeToTheTip: try purgeToTheTip(session)
-        case .resetAhead: try reset(session, to: LogID(term: 7, index: 5000))
+        case .resetAhead:
+            try reset(session, to: LogID(term: 7, index: 5000))
+            try largeIDs(session)
         case .resetBehind: try reset(session, to: LogID(term: 7, index: 4))
-        case .bigBatches: try bigBatches(session)
+        case .bigBatches:
+            try bigBatches(session)
+            try byteCounts(session)
         case .readsBesideWrites: try readsBesideWrites(session)
         case .reopens: try reopens(session)
         case .incarnation: try incarnation(session)
@@ -53,6 +57,11 @@ extension LogStoreConformance {
             .hardState(HardState(currentTerm: 10, votedFor: 1)), session.entries(10, 5),
             .hardState(HardState(currentTerm: 11, votedFor: 4)))
         try session.reopen()
+        // An operator may choose any id, such as a hash of a name.
+        for vote in [1 << 32, (1 << 62) + 1, .max] as [UInt64] {
+            try session.write(.hardState(HardState(currentTerm: session.nextLargeTerm, votedFor: NodeID(vote))))
+            try session.reopen()
+        }
     }
 
     private func termStarts(_ session: LogStoreSession) throws {
@@ -175,6 +184,40 @@ extension LogStoreConformance {
         try session.write(
             .reset(to: LogID(term: 9, index: last.index.advanced(by: 50))), .hardState(HardState(currentTerm: 9)))
         try session.reopen()
+    }
+
+    /// Every operation, and every field of the recovered log, with terms and indexes that need more than 32 bits.
+    private func largeIDs(_ session: LogStoreSession) throws {
+        // The first entries cross 2^32. The second are as high as restores and recoveries can take a log.
+        for index in [(1 << 32) - 3, (1 << 52) + 1] as [UInt64] {
+            let start = LogID(term: session.nextLargeTerm, index: LogIndex(index))
+            try session.write(.hardState(HardState(currentTerm: start.term.next)), .reset(to: start))
+            try session.reopen()
+            try session.write(session.entries(start.term, 10, 20, 30, 40))
+            try session.write(session.entries(start.term.next, 50, 60, 70, kind: .configuration))
+            try session.checkReads()
+            try session.reopen()
+            try session.write(.truncate(through: session.id(start.index.advanced(by: 6))))
+            try session.write(.purge(through: session.id(start.index.advanced(by: 3))))
+            try session.checkReads()
+            try session.reopen()
+        }
+    }
+
+    /// Continues ``bigBatches(_:)``, whose last three entries have most of the bytes.
+    private func byteCounts(_ session: LogStoreSession) throws {
+        try session.checkByteCount()
+        try session.write(.truncate(through: session.id(5000)))
+        try session.reopen()
+        try session.checkByteCount()
+        for _ in 0..<2 { try session.write(session.entries(2, 1 << 20)) }
+        try session.write(.purge(through: session.expected.last))
+        try session.reopen()
+        try session.checkByteCount()
+        try session.write(session.entries(2, 1 << 20))
+        try session.write(.reset(to: LogID(term: 2, index: 9000)))
+        try session.reopen()
+        try session.checkByteCount()
     }
 
     private func bigBatches(_ session: LogStoreSession) throws {

@@ -48,7 +48,7 @@ public struct LogStoreConformance: Sendable {
         case emptyAtFirst
         /// Entries are read back with the same ids, kinds and bytes, including those with empty payloads.
         case appends
-        /// The newest term and vote are available after the store is opened again.
+        /// The newest term and vote are available after the store is opened again, with all their 64 bits.
         case hardState
         /// `RecoveredLog.termStarts` has the first entry of each term, within and across batches, and no truncated
         /// entries.
@@ -68,11 +68,13 @@ public struct LogStoreConformance: Sendable {
         case purges
         /// A log that was purged to its end can continue after it, also after a restart.
         case purgeToTheTip
-        /// After a reset to an entry far beyond its end, the log is empty and continues from there.
+        /// After a reset to an entry far beyond its end, the log is empty and continues from there. Terms and indexes
+        /// keep their high bits: a restore skips more than 2^40 indexes.
         case resetAhead
         /// After a reset to an entry before its end with another term, the log has no later entries.
         case resetBehind
-        /// Writes with thousands of entries, and with an entry of 4 MiB.
+        /// Writes with thousands of entries, and with an entry of 4 MiB. `RecoveredLog.byteCount` is about the size
+        /// of the kept entries, also after a truncation, a purge and a reset.
         case bigBatches
         /// Reads on one thread return what was written, while another thread writes.
         case readsBesideWrites

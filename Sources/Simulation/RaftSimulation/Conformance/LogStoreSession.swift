@@ -102,6 +102,24 @@ final class LogStoreSession {
         }
     }
 
+    /// Checks the size that the store reported when it was opened. Nothing may have been written since.
+    func checkByteCount() throws {
+        var size = 0
+        var next = recovered.purged.index.next
+        while next <= recovered.last.index {
+            let batch = try read(next, recovered.last.index, 1 << 20)
+            size += batch.byteCount
+            next = batch.lastIndex.next
+        }
+        // A store may leave out the headers of entries, or count its own headers and padding.
+        let slack = 256 << 10
+        guard (size / 2 - slack...size * 2 + slack).contains(recovered.byteCount) else {
+            throw LogStoreMismatch(
+                "`RecoveredLog.byteCount` is \(recovered.byteCount), but the kept entries have \(size) bytes; set it in open(), because it decides when the node builds a snapshot"
+            )
+        }
+    }
+
     /// Reads all entries that must be readable, in pieces, and checks them.
     func checkReads(maximumBytes: Int = 3000) throws {
         let first = max(expected.purged.index, expected.base.index)
@@ -148,6 +166,9 @@ final class LogStoreSession {
     func entries(_ term: Term, _ sizes: Int..., kind: EntryKind = .command) -> LogOperation {
         CrashRecording.entries(behind: expected.last, term, sizes: sizes, kind: kind)
     }
+
+    /// A term above the current one that neither 32 bits nor a `Double` can hold.
+    var nextLargeTerm: Term { Term(max(expected.hardState.currentTerm.rawValue, (1 << 62) + 1) + 2) }
 
     /// Returns the id of an expected entry.
     func id(_ index: LogIndex) -> LogID { expected.id(index) }

@@ -93,6 +93,16 @@ struct LogStoreConformanceTests {
         #expect(violation.description.count > check.rawValue.count + 20)
     }
 
+    @Test("A store that cuts a number or reports a wrong size fails a check", arguments: InexactStore.Bug.allCases)
+    fileprivate func inexact(bug: InexactStore.Bug) throws {
+        let conformance = LogStoreConformance {
+            let store = InexactStore(bug)
+            return .init { store }
+        }
+        let violation = try #require(conformance.violation(of: bug.check))
+        #expect(violation.description.contains("byteCount") == (bug.check == .bigBatches))
+    }
+
     @Test("Running all checks reports exactly the violated requirements")
     func together() {
         let conformance = LogStoreConformance {
@@ -220,4 +230,77 @@ private final class BrokenStore: LogStore {
     }
 
     func close() { inner.close() }
+}
+
+/// An in-memory log that is right for small numbers, or right in all but its size.
+private final class InexactStore: LogStore {
+    enum Bug: CaseIterable {
+        case cutsCurrentTerm, roundsCurrentTerm, cutsVote, cutsSignOfVote
+        case cutsPurgedTerm, cutsPurgedIndex, cutsLastTerm, cutsLastIndex
+        case cutsTermStarts, cutsConfigurations, cutsIndexOfRead
+        case omitsSize, countsEntries, inflatesSize, countsTruncated, countsPurged, countsReset
+
+        var check: LogStoreConformance.Check {
+            switch self {
+            case .cutsCurrentTerm, .roundsCurrentTerm, .cutsVote, .cutsSignOfVote: .hardState
+            case .omitsSize, .countsEntries, .inflatesSize, .countsTruncated, .countsPurged, .countsReset: .bigBatches
+            default: .resetAhead
+            }
+        }
+    }
+
+    private let bug: Bug
+    private let inner = MemoryLogStore()
+    /// The bytes that were removed, but are still counted.
+    private let staleBytes = Locked(0)
+
+    init(_ bug: Bug) { self.bug = bug }
+
+    var shortage: RaftError? { nil }
+
+    private func cut<Number: RawRepresentable<UInt64>>(_ number: Number) -> Number {
+        Number(rawValue: number.rawValue & 0xFFFF_FFFF) ?? number
+    }
+
+    func open() throws -> RecoveredLog {
+        var log = try inner.open()
+        switch bug {
+        case .cutsCurrentTerm: log.hardState.currentTerm = cut(log.hardState.currentTerm)
+        case .roundsCurrentTerm: log.hardState.currentTerm = Term(UInt64(Double(log.hardState.currentTerm.rawValue)))
+        case .cutsVote: log.hardState.votedFor = log.hardState.votedFor.map(cut)
+        case .cutsSignOfVote: log.hardState.votedFor = log.hardState.votedFor.map { NodeID($0.rawValue & (.max >> 1)) }
+        case .cutsPurgedTerm: log.purged = LogID(term: cut(log.purged.term), index: log.purged.index)
+        case .cutsPurgedIndex: log.purged = LogID(term: log.purged.term, index: cut(log.purged.index))
+        case .cutsLastTerm: log.last = LogID(term: cut(log.last.term), index: log.last.index)
+        case .cutsLastIndex: log.last = LogID(term: log.last.term, index: cut(log.last.index))
+        case .cutsTermStarts: log.termStarts = log.termStarts.map { LogID(term: cut($0.term), index: $0.index) }
+        case .cutsConfigurations:
+            log.configurations = log.configurations.map { (LogID(term: $0.term, index: cut($0.index)), $1) }
+        case .cutsIndexOfRead: break
+        case .omitsSize: log.byteCount = 0
+        case .countsEntries: log.byteCount = log.last.index.distance(above: log.purged.index)
+        case .inflatesSize: log.byteCount *= 8
+        case .countsTruncated, .countsPurged, .countsReset: log.byteCount += staleBytes.withLock { $0 }
+        }
+        return log
+    }
+
+    func write(_ operations: [LogOperation]) throws {
+        for operation in operations {
+            let before = try inner.open().byteCount
+            try inner.write([operation])
+            let removed = try before - inner.open().byteCount
+            switch (operation, bug) {
+            case (.truncate, .countsTruncated), (.purge, .countsPurged), (.reset, .countsReset):
+                staleBytes.withLock { $0 += removed }
+            default: break
+            }
+        }
+    }
+
+    func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
+        try inner.read(from: bug == .cutsIndexOfRead ? cut(first) : first, through: last, maximumBytes: maximumBytes)
+    }
+
+    func close() {}
 }
