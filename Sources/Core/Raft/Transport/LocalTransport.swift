@@ -44,7 +44,10 @@ public final class LocalNetwork: Sendable {
             state.nodes[node] = nil
             return state.links.filter { $0.from == node || $0.to == node }
         }
-        for link in broken { link.sever("node \(node) has stopped") }
+        for link in broken {
+            // The node is in a call into its transport, and so must get no callback.
+            if link.from == node { link.close() } else { link.sever("node \(node) has stopped") }
+        }
     }
 
     fileprivate func add(_ link: LocalLink) { state.withLock { $0.links.append(link) } }
@@ -106,6 +109,8 @@ private final class LocalLink: PeerLink, ReplyPath {
         var observer: (any PeerLinkObserver)?
         /// What the peer admits with each request. Nil once it has refused one.
         var hello: Hello?
+        /// The replies that wait until the observer knows that the link is open. Nil from then on.
+        var earlyReplies: [PeerReply]? = []
     }
     let from: NodeID
     let to: NodeID
@@ -131,6 +136,7 @@ private final class LocalLink: PeerLink, ReplyPath {
             return state.observer
         }
         observer?.linkOpened(to: peer)
+        for reply in state.withLock({ $0.earlyReplies.take() }) ?? [] { send(reply) }
     }
 
     func sever(_ reason: String, isRemoval: Bool = false) {
@@ -145,10 +151,18 @@ private final class LocalLink: PeerLink, ReplyPath {
         else { return }
         guard receiver.admit(hello) == .accepted else {
             // A removed member learns of its removal when it connects again.
-            state.withLock { $0.hello = nil }
-            return loop.post(Block { [self] in sever("the members have changed since the link was opened") })
+            return refuse("the members have changed since the link was opened")
+        }
+        guard request.sender == hello.node else {
+            return refuse("node \(hello.node) sent a request in the name of node \(request.sender)")
         }
         receiver.receive(request, reply: self)
+    }
+
+    /// Delivers no more requests, and tells the observer after the current call has returned.
+    private func refuse(_ reason: String) {
+        state.withLock { $0.hello = nil }
+        loop.post(Block { [self] in sever(reason) })
     }
 
     func close() {
@@ -161,6 +175,11 @@ private final class LocalLink: PeerLink, ReplyPath {
     /// Sends the reply to a request that arrived on this link.
     func send(_ reply: PeerReply) {
         guard network.receiver(from, from: to) != nil else { return }
-        state.withLock { $0.observer }?.linkReceived(reply)
+        let observer = state.withLock { state -> (any PeerLinkObserver)? in
+            guard state.earlyReplies != nil else { return state.observer }
+            state.earlyReplies?.append(reply)
+            return nil
+        }
+        observer?.linkReceived(reply)
     }
 }

@@ -16,13 +16,17 @@ struct LocalNetworkTests {
         }
 
         func admit(_ hello: Hello) -> Admission { admission.withLock { $0 } }
-        func receive(_ request: PeerRequest, reply: any ReplyPath) { requestCount.withLock { $0 += 1 } }
+        func receive(_ request: PeerRequest, reply: any ReplyPath) {
+            requestCount.withLock { $0 += 1 }
+            reply.send(.readIndex(ReadIndexReply(term: 1, id: 1, index: nil)))
+        }
     }
 
     private final class Observer: PeerLinkObserver {
         let failures = Locked<[LinkFailure]>([])
-        func linkOpened(_ incarnation: Incarnation) {}
-        func linkReceived(_ reply: PeerReply) {}
+        let events = Locked<[String]>([])
+        func linkOpened(_ incarnation: Incarnation) { events.withLock { $0.append("opened") } }
+        func linkReceived(_ reply: PeerReply) { events.withLock { $0.append("reply") } }
         func linkClosed(_ reason: LinkFailure) { failures.withLock { $0.append(reason) } }
     }
 
@@ -70,6 +74,13 @@ struct LocalNetworkTests {
 
         connect().send(heartbeat)
         #expect(requestCount == 2)
+    }
+
+    @Test("The reply to an early request waits until the link has opened")
+    func earlyReply() {
+        transport.connect(to: 2, at: "local:2", observer: observer).send(heartbeat)
+        loop.run()
+        #expect(observer.events.withLock { $0 } == ["opened", "reply"])
     }
 
     @Test("The observer hears nothing of a refusal after it has closed the link")
