@@ -4,7 +4,8 @@ import Raft
 import RaftTransport
 import Synchronization
 
-/// Carries the messages of one node over plain TCP on this machine. Each side first sends its hello.
+/// Carries the messages of one node over plain TCP on this machine, with one connection for each link. The caller first
+/// sends its hello, and gets the other node's hello or a refusal.
 ///
 /// It believes the hello. A real transport must authenticate the other node.
 final class TCPTransport: Transport {
@@ -15,17 +16,11 @@ final class TCPTransport: Transport {
 
     private let state = Mutex(State())
     private let group = MultiThreadedEventLoopGroup.singleton
-    private var receiver: (any PeerReceiver)? { state.withLock { $0.receiver } }
 
     /// Returns the node's address, which is a free port.
     func listen() async throws -> String {
         let listener = try await ServerBootstrap(group: group).childChannelInitializer { channel in
-            self.greet(on: channel) { _ in
-            } then: { bytes, peer in
-                let request = try PeerRequest(protobuf: bytes)
-                guard request.sender == peer.node else { throw LinkFailure("a request names another sender") }
-                self.receiver?.receive(request, reply: Reply(channel))
-            }
+            channel.eventLoop.makeCompletedFuture { try self.serve(channel) }
         }.bind(host: "127.0.0.1", port: 0).get()
         keep(listener)
         return "\(listener.localAddress?.port ?? 0)"
@@ -34,18 +29,11 @@ final class TCPTransport: Transport {
     func start(_ receiver: any PeerReceiver) { state.withLock { $0.receiver = receiver } }
 
     func connect(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
-        let link = Link(observer, on: group.next())
-        let connection = ClientBootstrap(group: group).channelInitializer { channel in
-            self.greet(on: channel) { hello in
-                guard hello.node == peer else { throw LinkFailure("another node answers") }
-                link.observer?.linkOpened(to: hello)
-            } then: { bytes, _ in
-                link.observer?.linkReceived(try PeerReply(protobuf: bytes))
-            }
-        }.connect(host: "127.0.0.1", port: Int(address) ?? 0)
-        connection.cascade(to: link.channel)
-        connection.flatMap { $0.closeFuture }.whenComplete { _ in
-            link.observer?.linkClosed(LinkFailure("there is no connection to \(address)"))
+        let link = Link(observer)
+        ClientBootstrap(group: group).channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture { try self.call(peer, on: channel, for: link) }
+        }.connect(host: "127.0.0.1", port: Int(address) ?? 0).flatMap { $0.closeFuture }.whenComplete { _ in
+            link.failed(LinkFailure("there is no connection to node \(peer) at \(address)"))
         }
         return link
     }
@@ -55,23 +43,54 @@ final class TCPTransport: Transport {
         for channel in ended.channels { channel.close(promise: nil) }
     }
 
-    /// Exchanges the hellos, and then passes messages on for as long as the node admits the other one.
-    private func greet(
-        on channel: any Channel, opened: @escaping @Sendable (Hello) throws -> Void,
-        then receive: @escaping @Sendable ([UInt8], Hello) throws -> Void
-    ) -> EventLoopFuture<Void> {
-        channel.eventLoop.makeCompletedFuture {
-            guard let receiver else { throw LinkFailure("the node does not run") }
-            keep(channel)
-            var known: Hello?
-            let frames = Frames { bytes in
-                let peer = try known ?? Hello(protobuf: bytes)
-                guard receiver.admit(peer) == .accepted else { throw LinkFailure("node \(peer.node) is refused") }
-                if exchange(&known, with: peer) == nil { try opened(peer) } else { try receive(bytes, peer) }
+    /// Answers the hello, and then passes requests on for as long as the node admits the caller.
+    private func serve(_ channel: any Channel) throws {
+        let receiver = try begin(channel)
+        var caller: Hello?
+        try Frames.read(from: channel) { _, bytes in
+            if let caller {
+                let request = try PeerRequest(protobuf: bytes)
+                guard receiver.admit(caller) == .accepted else { throw LinkFailure("the members have changed") }
+                guard request.sender == caller.node else { throw LinkFailure("a request names another sender") }
+                return receiver.receive(request, reply: Reply(channel))
             }
-            try channel.pipeline.syncOperations.addHandler(frames)
-            channel.send(frame: receiver.hello.protobuf)
+            let hello = try Hello(protobuf: bytes)
+            let admission = receiver.admit(hello)
+            switch admission {
+            case .accepted: channel.send(.message, receiver.hello.protobuf)
+            case .refused(let reason): channel.send(.refusal, Array(reason.utf8))
+            case .removed(let reason): channel.send(.removal, Array(reason.utf8))
+            }
+            guard admission == .accepted else { throw LinkFailure("node \(hello.node) is refused") }
+            caller = hello
         }
+    }
+
+    /// Sends the hello, checks the answer, and then passes replies on.
+    private func call(_ peer: NodeID, on channel: any Channel, for link: Link) throws {
+        let receiver = try begin(channel)
+        var isOpen = false
+        try Frames.read(from: channel) { kind, bytes in
+            if isOpen { return link.received(try PeerReply(protobuf: bytes)) }
+            guard kind == .message else {
+                let failure = LinkFailure(String(decoding: bytes, as: UTF8.self), isRemoval: kind == .removal)
+                link.failed(failure)
+                throw failure
+            }
+            let hello = try Hello(protobuf: bytes)
+            guard hello.node == peer else { throw LinkFailure("another node answers") }
+            guard receiver.admit(hello) == .accepted else { throw LinkFailure("node \(peer) is refused") }
+            try link.opened(to: hello, on: channel)
+            isOpen = true
+        }
+        channel.send(.message, receiver.hello.protobuf)
+    }
+
+    /// Returns the node for a new connection.
+    private func begin(_ channel: any Channel) throws -> any PeerReceiver {
+        guard let receiver = state.withLock({ $0.receiver }) else { throw LinkFailure("the node does not run") }
+        keep(channel)
+        return receiver
     }
 
     private func keep(_ channel: any Channel) {
@@ -81,21 +100,42 @@ final class TCPTransport: Transport {
 }
 
 private final class Link: PeerLink {
-    let channel: EventLoopPromise<any Channel>
-    private let current: Mutex<(any PeerLinkObserver)?>
-    var observer: (any PeerLinkObserver)? { current.withLock { $0 } }
-
-    init(_ observer: any PeerLinkObserver, on loop: any EventLoop) {
-        channel = loop.makePromise()
-        current = Mutex(observer)
+    private struct State {
+        /// Nil once the link has closed.
+        var observer: (any PeerLinkObserver)?
+        /// Nil unless the link is open.
+        var channel: (any Channel)?
+        /// The requests that wait until it is open.
+        var early: [PeerRequest] = []
     }
 
-    func send(_ request: PeerRequest) { channel.futureResult.whenSuccess { $0.send(frame: request.protobuf) } }
+    private let state: Mutex<State>
 
-    func close() {
-        current.withLock { $0 = nil }
-        channel.futureResult.whenSuccess { $0.close(promise: nil) }
+    init(_ observer: any PeerLinkObserver) { state = Mutex(State(observer: observer)) }
+
+    func send(_ request: PeerRequest) {
+        let channel = state.withLock { state in
+            if state.observer != nil, state.channel == nil { state.early.append(request) }
+            return state.channel
+        }
+        channel?.send(.message, request.protobuf)
     }
+
+    func close() { state.withLock { exchange(&$0, with: State()) }.channel?.close(promise: nil) }
+
+    func opened(to peer: Hello, on channel: any Channel) throws {
+        let (observer, early) = try state.withLock { state in
+            guard let observer = state.observer else { throw LinkFailure("the link was closed") }
+            state.channel = channel
+            return (observer, exchange(&state.early, with: []))
+        }
+        for request in early { channel.send(.message, request.protobuf) }
+        observer.linkOpened(to: peer)
+    }
+
+    func received(_ reply: PeerReply) { state.withLock { $0.observer }?.linkReceived(reply) }
+
+    func failed(_ reason: LinkFailure) { state.withLock { exchange(&$0, with: State()) }.observer?.linkClosed(reason) }
 }
 
 private final class Reply: ReplyPath {
@@ -103,5 +143,5 @@ private final class Reply: ReplyPath {
 
     init(_ channel: any Channel) { self.channel = channel }
 
-    func send(_ reply: PeerReply) { channel.send(frame: reply.protobuf) }
+    func send(_ reply: PeerReply) { channel.send(.message, reply.protobuf) }
 }

@@ -1,15 +1,20 @@
 /// The connections between nodes. `TLSTransport` in RaftTransport is for production, ``LocalNetwork`` connects nodes
 /// in one process, and tests use the simulator's network. A program can provide its own.
 ///
-/// A transport must deliver each request or reply completely and unchanged, or not at all. Some of their
-/// fields are not public, so send the `protobuf` that RaftTransport gives each message. It must check the identities
-/// of both nodes, so that ``PeerRequest/sender`` can be trusted. It need not send anything again: Raft tolerates loss,
-/// delay, duplicates and reordering.
+/// A transport must deliver each request or reply completely and unchanged, or not at all. They have up to 4 MiB. Some
+/// of their fields are not public, so send the `protobuf` that RaftTransport gives each message. It must check the
+/// identities of both nodes, so that ``PeerRequest/sender`` can be trusted. It need not send anything again: Raft
+/// tolerates loss, delay, duplicates and reordering.
 ///
 /// ``PeerRequest/forward(_:)`` is the exception, because it stands for a client's call. It must arrive at most once, as
 /// on any connection. If it or its reply may have been lost, the link must close.
 ///
-/// A transport makes its callbacks on any thread, but never during a call into it.
+/// **A link that goes silent must close** within seconds, and the next link must not use its connection. A node keeps a
+/// link until it closes, so without this a firewall that forgets its connections stops the cluster for good. TCP alone
+/// takes many minutes to notice: send keepalives, and close a connection on which nothing arrives.
+///
+/// A transport makes its callbacks on any thread, but never during a call into it. `TransportConformance` in
+/// RaftSimulation checks these duties.
 ///
 /// With a transport of your own, nothing is compressed, a linearizable read at a follower always takes two round trips,
 /// and members of a superseded generation do not stop.
@@ -76,7 +81,7 @@ public protocol PeerLinkObserver: AnyObject, Sendable {
     /// this one, a leader knows what the peer can read before it sends anything. The default calls the other method.
     func linkOpened(to peer: Hello)
     func linkReceived(_ reply: PeerReply)
-    /// The link could not be opened, or has broken. Called at most once, as the last event.
+    /// The link could not be opened, has broken, or has gone silent. Called at most once, as the last event.
     func linkClosed(_ reason: LinkFailure)
 }
 
