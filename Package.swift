@@ -272,6 +272,7 @@ package.targets += [
     tests("TidyTests", []),  // The house rules.
     // Runs Tests/Programs/Fuzzing/Corpus.
     tests("CorpusTests", ["RaftCommand", "RaftEmbedding", "RaftSimulation", "NIOEmbedded"]),
+    tests("TransportConformanceTests", ["RaftSimulation", "OwnTransportExample"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),
     tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand"] + examples.map(\.name)),
