@@ -70,7 +70,7 @@ package final class DevCluster {
             search.executableURL = URL(filePath: "/usr/bin/pgrep")
             search.arguments = ["-f", " serve .*\(data)( |$)"]
             search.standardOutput = output
-            guard (try? search.run()) != nil else { return nil }
+            guard (try? search.start()) != nil else { return nil }
             let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             return Int32(text.prefix(while: \.isNumber))
         #endif

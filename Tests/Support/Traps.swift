@@ -28,7 +28,7 @@
         (process.standardOutput, process.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
         let hasTrapped: Bool = try await withCheckedThrowingContinuation { continuation in
             process.terminationHandler = { continuation.resume(returning: $0.terminationReason == .uncaughtSignal) }
-            do { try process.run() } catch { continuation.resume(throwing: error) }
+            do { try process.start() } catch { continuation.resume(throwing: error) }
         }
         return hasTrapped && FileManager.default.fileExists(atPath: directory.file("reached"))
     }

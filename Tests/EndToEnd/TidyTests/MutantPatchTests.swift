@@ -15,7 +15,7 @@ struct MutantPatchTests {
         git.arguments = ["git", "apply", "--check"] + Self.patches.map(\.path)
         git.currentDirectoryURL = Repository.root
         git.standardError = output
-        try git.run()
+        try git.start()
         let errors = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         git.waitUntilExit()
         #expect(git.terminationStatus == 0, "\(errors)`.ci/campaigns/mutants --build` says what to do")

@@ -200,7 +200,7 @@ struct KubernetesTests {
         script.environment = ["PATH": directory.path + ":/usr/bin:/bin"]
         let code: Int32 = try await withCheckedThrowingContinuation { continuation in
             script.terminationHandler = { continuation.resume(returning: $0.terminationStatus) }
-            do { try script.run() } catch { continuation.resume(throwing: error) }
+            do { try script.start() } catch { continuation.resume(throwing: error) }
         }
         #expect(code == 0)
         #expect(try String(contentsOfFile: directory.file("done"), encoding: .utf8) == "pod/raft-2\n")
