@@ -23,7 +23,8 @@ actor LogWriter: Activated {
     private var newest: WriteID?
     private var job: LogWriteJob?
     private var failure: RaftError?
-    private var whenIdle: [@Sendable () -> Void] = []
+    /// It has a lock, because the end of the loop can be reported on any thread.
+    private nonisolated let whenIdle = Locked<[@Sendable () -> Void]>([])
     private var isClosed = false
     private var isHeldBack = false
     /// Whether the store had no room for the last writes. It keeps them.
@@ -187,15 +188,22 @@ actor LogWriter: Activated {
 
     private func noteIdle() {
         guard isClosed, job == nil, !isHeldBack else { return }
-        for waiting in whenIdle { waiting() }
-        whenIdle = []
+        reportIdle()
     }
 
-    /// Accepts no more writes and sends no more replies. `done` is called on the loop once the disk is idle.
+    private nonisolated func reportIdle() {
+        for waiting in whenIdle.withLock({ exchange(&$0, with: []) }) { waiting() }
+    }
+
+    /// Only a job that has finished posts the writer, so the disk is idle.
+    nonisolated func loopEnded() { reportIdle() }
+
+    /// Accepts no more writes and sends no more replies. `done` is called once the disk is idle, on the loop unless that
+    /// has ended.
     func close(_ done: @escaping @Sendable () -> Void) {
         awaitAgain()
         isClosed = true
-        if job == nil, !isHeldBack { done() } else { whenIdle.append(done) }
+        if job == nil, !isHeldBack { done() } else { whenIdle.withLock { $0.append(done) } }
     }
 }
 
@@ -262,6 +270,15 @@ final class LogWriteJob: Activated, SkippableCompletion, @unchecked Sendable {
         } catch {
             result = .failure(RaftError(.storage, "the log could not be written: \(error)"))
         }
+        done()
+    }
+
+    func loopEnded() {
+        guard result == nil else { return }
+        result = .failure(
+            RaftError(
+                .stopped, "the log's loop has ended; keep the loops running until stop() has returned",
+                outcome: .unknown))
         done()
     }
 }

@@ -19,7 +19,8 @@ extension RaftNode {
             withStatus({ $0.stopReason == nil && $0.snapshot?.byteCount ?? 0 <= ReplayCheck.maximumSnapshotBytes })
         else { return stop() }
         let waiting = Locked<Block?>(Block(stop))
-        loop.after(ReplayCheck.maximumStopDelay, Block { waiting.withLock { $0.take() }?.activate() })
+        let giveUp: @Sendable () -> Void = { waiting.withLock { $0.take() }?.activate() }
+        loop.after(ReplayCheck.maximumStopDelay, AwaitedBlock(giveUp, ifEnded: giveUp))
         afterCatchingUp { [self] in
             triggerSnapshot { result in
                 guard let stop = waiting.withLock({ $0.take() }) else { return }

@@ -1,11 +1,12 @@
 internal import DequeModule
 internal import Logging
+internal import Synchronization
 
 /// Opens and closes a node for the ``Supervisor``, and holds the messages that arrive before the first role begins.
 ///
 /// Opening goes from the stores to the state machine to the transport, and ends by giving the node's state to the
 /// Supervisor. Closing begins with the connections and ends with the stores. Callers get an answer even if the node
-/// is never started, or if its loop ends while it runs. Opening and closing need all of the node's loops.
+/// is never started, or if its loops end at any time.
 actor NodeLifecycle {
     /// A node passes through these in this order. It may skip any of them, and never goes back.
     private enum State {
@@ -45,10 +46,13 @@ actor NodeLifecycle {
     private nonisolated let logger: Logger
 
     private var state = State.created
-    /// The messages for the first role.
-    private var held: [Message] = []
+    /// The messages for the first role. They have a lock, because the end of the loop can be reported on any thread.
+    private nonisolated let held = Locked<[Message]>([])
     /// The number of calls in `held`.
     private var heldCallCount = 0
+    // Several threads may notice that a loop has ended, and each of them goes on to close the node.
+    private nonisolated let hasBegunClosingState = Atomic(false)
+    private nonisolated let hasReleasedLoops = Atomic(false)
 
     init(settings: Configuration, loops: NodeLoops, stores: NodeStores, parts: NodeParts, logger: Logger) {
         self.settings = settings
@@ -59,9 +63,16 @@ actor NodeLifecycle {
         unownedExecutor = loops.loop.asUnownedSerialExecutor()
     }
 
-    /// Continues on the node's loop. It can be called on any thread.
-    private nonisolated func post(_ body: @escaping @Sendable (isolated NodeLifecycle) -> Void) {
-        loops.loop.post(Block { self.onLoop { body($0) } })
+    /// Continues the opening on the node's loop, or closes what is open if that has ended. It can be called on any thread.
+    private nonisolated func resume(_ start: Start, _ body: @escaping @Sendable (isolated NodeLifecycle) -> Void) {
+        loops.loop.post(
+            AwaitedBlock { [self] in
+                onLoop { body($0) }
+            } ifEnded: { [self] in
+                endWaiters.add(isFirst: true) { [lostLoop] in start.call.fail(lostLoop) }
+                refuseCallsWithoutLoop()
+                closeState()
+            })
     }
 
     // MARK: Opening
@@ -85,13 +96,13 @@ actor NodeLifecycle {
             AwaitedBlock { [self] in
                 do {
                     let recovery = try stores.open(logger: logger)
-                    post { $0.openStateMachine(recovery, start) }
+                    resume(start) { $0.openStateMachine(recovery, start) }
                 } catch {
                     let failure = RaftError(error, or: .storage)
-                    post { $0.fail(start, failure) }
+                    resume(start) { $0.fail(start, failure) }
                 }
             } ifEnded: { [self] in
-                post { $0.fail(start, $0.lostLoop) }
+                resume(start) { $0.fail(start, $0.lostLoop) }
             })
     }
 
@@ -111,8 +122,9 @@ actor NodeLifecycle {
             var recovery = recovery
             recovery.unusable += findings.unusable
             switch result {
-            case .success(let applied): post { [recovery] in $0.run(recovery, applied: applied ?? .zero, start) }
-            case .failure(let error): post { $0.fail(start, error) }
+            case .success(let applied):
+                resume(start) { [recovery] in $0.run(recovery, applied: applied ?? .zero, start) }
+            case .failure(let error): resume(start) { $0.fail(start, error) }
             }
         }
     }
@@ -187,7 +199,7 @@ actor NodeLifecycle {
             refuse(request, RaftError(.overloaded, reason))
         case .created, .awaitingStart, .opening, .running:
             heldCallCount += request.callCount
-            held.append(request)
+            held.withLock { $0.append(request) }
             if state == .created { awaitStart() }
         }
     }
@@ -195,7 +207,7 @@ actor NodeLifecycle {
     /// Holds an event for the first role, however many calls wait and however late the node starts. Nobody would send
     /// it again.
     func hold(_ event: Message) {
-        if state != .ended { held.append(event) }
+        if state != .ended { held.withLock { $0.append(event) } }
     }
 
     private func awaitStart() {
@@ -216,7 +228,7 @@ actor NodeLifecycle {
 
     private func takeHeld() -> [Message] {
         heldCallCount = 0
-        return exchange(&held, with: [])
+        return held.withLock { exchange(&$0, with: []) }
     }
 
     /// Stops a node that has no role. The call succeeds once everything is closed.
@@ -265,27 +277,37 @@ actor NodeLifecycle {
         parts.disconnect()
         for message in takeHeld() + unhandled { refuse(message, stopped) }
         for message in parts.handle.mailbox.close() { refuse(message, stopped) }
-        let closeApplier: @Sendable () -> Void = { [self, applier = parts.applier] in
-            // The state machine must not be closed while a snapshot of it is being written.
-            applier.afterBuilds { [self] in applier.close { [self] in closeStores($0) } }
-        }
-        parts.writer.onLoop { $0.close(closeApplier) }
+        let closeRest: @Sendable () -> Void = { [self] in closeState() }
+        parts.writer.onLoop { $0.close(closeRest) }
+    }
+
+    /// Closes the state machine, and then the stores. It can be called on any thread.
+    private nonisolated func closeState() {
+        if hasBegunClosingState.exchange(true, ordering: .relaxed) { return }
+        // The state machine must not be closed while a snapshot of it is being written.
+        parts.applier.afterBuilds { [self] in parts.applier.close { [self] in closeStores($0) } }
     }
 
     private nonisolated func closeStores(_ failure: RaftError?) {
-        let close = Block { [self] in
-            stores.close()
-            post { $0.closed(failure) }
-        }
         // Reads that were posted earlier must finish first.
-        loops.reads.post(Block { [loops] in loops.disk.post(close) })
+        afterWork(of: loops.reads) { [self] in
+            afterWork(of: loops.disk) { [self] in
+                stores.close()
+                afterWork(of: loops.loop) { [self] in closed(failure) }
+            }
+        }
     }
 
-    private func closed(_ failure: RaftError?) {
+    /// Runs `body` on `loop`, or on any thread if that has ended. Either way, the loop's earlier work is over.
+    private nonisolated func afterWork(of loop: any Loop, _ body: @escaping @Sendable () -> Void) {
+        loop.post(AwaitedBlock(body, ifEnded: body))
+    }
+
+    private nonisolated func closed(_ failure: RaftError?) {
         if let failure { parts.handle.publishStop(failure) }
         // Release the loops first. A caller may give them to another node at once, which must then see that they have
         // ended.
-        loops.release()
+        if !hasReleasedLoops.exchange(true, ordering: .relaxed) { loops.release() }
         endWaiters.answerAll()
     }
 
@@ -294,9 +316,14 @@ actor NodeLifecycle {
     /// Ends the node because its loop has ended. No caller may be left waiting. It can be called on any thread.
     nonisolated func loopEnded(_ supervisor: Supervisor) {
         if loops.loop.isIsolatingCurrentContext() == true { return onLoop { $0.loseLoop(supervisor) } }
-        parts.handle.publishStop(lostLoop)
-        for message in parts.handle.mailbox.close() { refuse(message, lostLoop) }
+        refuseCallsWithoutLoop()
         endWaiters.answerAll()
+    }
+
+    private nonisolated func refuseCallsWithoutLoop() {
+        parts.handle.publishStop(lostLoop)
+        let early = held.withLock { exchange(&$0, with: []) }
+        for message in early + parts.handle.mailbox.close() { refuse(message, lostLoop) }
     }
 
     /// Ends the node as the last work on its loop's thread, so that the current role can still answer all callers.
