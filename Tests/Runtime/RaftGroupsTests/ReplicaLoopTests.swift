@@ -67,4 +67,31 @@ struct ReplicaLoopTests {
         #expect(names.count == 101)
         #expect(try #require(names.firstIndex(of: "other")) < 10)
     }
+
+    @Test("Work that waits when the host's loop ends, and later work, is told of the end")
+    func ended() async {
+        let thread = ThreadLoop(name: "test")
+        let grid = GridLoop(thread)
+        let replica = ReplicaLoop(grid)
+        let (names, noted) = AsyncStream.makeStream(of: String.self)
+        @Sendable func unit(_ name: String) -> AwaitedBlock {
+            AwaitedBlock({ noted.yield("\(name) ran") }, ifEnded: { noted.yield(name) })
+        }
+        thread.post(
+            Block {
+                replica.post(unit("first"))
+                replica.post(unit("second"))
+                replica.after(.seconds(5), unit("timer"))
+                replica.after(.seconds(3600), unit("distant timer"))
+                grid.arrivals.syncBegins(writeCount: Arrivals.leastWriteCount)
+                grid.arrivals.post(unit("held"), to: replica)
+                thread.stop()
+            })
+        var told = names.makeAsyncIterator()
+        var early: Set<String?> = []
+        for _ in 0..<5 { early.insert(await told.next()) }
+        #expect(early == ["first", "second", "timer", "distant timer", "held"])
+        replica.post(unit("late"))
+        #expect(await told.next() == "late")
+    }
 }

@@ -48,14 +48,21 @@ final class Arrivals: Activated, SyncObserver {
         guard !hadTimer else { return }
         loop.after(
             Self.longestHold,
-            Block { [self] in
+            AwaitedBlock { [self] in
                 state.withLock { $0.hasTimer = false }
                 syncEnded()
+            } ifEnded: { [self] in
+                loopEnded()
             })
     }
 
     func syncEnded() { if state.withLock({ exchange(&$0.isHeld, with: false) }) { activate() } }
 
+    func loopEnded() {
+        let last = state.withLock { exchange(&$0, with: State()) }
+        for (unit, _) in last.waiting { unit.loopEnded() }
+    }
+
     /// Drops the work that waits, which refers to this object.
-    func loopEnded() { _ = state.withLock { exchange(&$0, with: State()) } }
+    func abandon() { _ = state.withLock { exchange(&$0, with: State()) } }
 }

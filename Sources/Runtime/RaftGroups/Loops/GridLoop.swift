@@ -34,7 +34,8 @@ package final class GridLoop: Loop {
         let distance = slot - Self.slot(of: now)
         guard distance >= Self.distantStepCount else { return add(unit, to: slot, now: now) }
         let shift = Int64.bitWidth - 1 - distance.leadingZeroBitCount
-        add(Block { [self] in place(unit, at: slot, now: base.now) }, to: (slot >> shift) << shift, now: now)
+        let placeAgain = AwaitedBlock({ [self] in place(unit, at: slot, now: base.now) }, ifEnded: { unit.loopEnded() })
+        add(placeAgain, to: (slot >> shift) << shift, now: now)
     }
 
     private func add(_ unit: any Activated, to slot: Int64, now: Instant) {
@@ -46,7 +47,15 @@ package final class GridLoop: Loop {
         guard isFirst else { return }
         base.after(
             max(Self.time(of: slot) - now, .zero),
-            Block { [self] in for unit in timers.withLock({ $0.removeValue(forKey: slot) }) ?? [] { unit.activate() } })
+            AwaitedBlock { [self] in
+                for unit in takeTimers(of: slot) { unit.activate() }
+            } ifEnded: { [self] in
+                for unit in takeTimers(of: slot) { unit.loopEnded() }
+            })
+    }
+
+    private func takeTimers(of slot: Int64) -> [any Activated] {
+        timers.withLock { $0.removeValue(forKey: slot) } ?? []
     }
 
     /// Drops the timers, which refer to nodes that refer to this loop.

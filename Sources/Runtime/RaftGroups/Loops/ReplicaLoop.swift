@@ -52,10 +52,20 @@ final class ReplicaLoop: Loop, Activated, @unchecked Sendable {
         if isPosted { base.post(self) }
     }
 
+    /// The host's loop calls this on its own thread, because this object is posted only there.
+    func loopEnded() {
+        let dropped = (first.map { [$0] } ?? []) + waiting
+        first = nil
+        waiting = []
+        count = 0
+        isPosted = false
+        for unit in dropped { unit.loopEnded() }
+    }
+
     /// Drops the work that waits, which refers to this loop. Call it after the host's loop has ended.
     func abandon() {
         (first, waiting, count) = (nil, [], 0)
-        base.arrivals.loopEnded()
+        base.arrivals.abandon()
     }
 
     var now: Instant { base.now }

@@ -34,7 +34,7 @@ package struct RejoinWait: Sendable {
         let isAgreed = Locked(false)
         let wait = RejoinWait(
             reason: reason, routes: routes, server: listeners.server, peerServer: listeners.peers,
-            loop: NIOLoop(resources.loops.node))
+            loop: resources.loops.nodeLoop)
         refuseCalls(
             at: listeners.server,
             RaftError(

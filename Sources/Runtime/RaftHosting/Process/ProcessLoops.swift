@@ -7,6 +7,8 @@ internal import RaftTransport
 package struct ProcessLoops: Sendable {
     /// Runs the node and its connections to other members.
     package let node: any EventLoop
+    /// The only wrapper of `node`.
+    let nodeLoop: NIOLoop
     /// Performs the TLS handshakes, so that a flood of them uses at most one thread and delays no other calls. Its
     /// priority is not lowered, because reconnecting members use it too.
     let handshakes: any EventLoop
@@ -19,17 +21,20 @@ package struct ProcessLoops: Sendable {
     init(clientLoopCount: Int) {
         clients = clientLoopCount > 0 ? MultiThreadedEventLoopGroup(numberOfThreads: clientLoopCount) : nil
         (node, handshakes, bulk) = (group.next(), group.next(), group.next())
+        nodeLoop = NIOLoop(node)
         bulk.execute { ThreadLoop.lowerPriorityOfThisThread() }
     }
 
-    /// The clients' loops end first, because they pass work to the others.
     func shutDown() async {
-        try? await clients?.shutdownGracefully()
-        try? await group.shutdownGracefully()
+        await withCheckedContinuation { task in beginShutdown { task.resume() } }
     }
 
-    func beginShutdown() {
-        guard let clients else { return group.shutdownGracefully { _ in } }
-        clients.shutdownGracefully { [group] _ in group.shutdownGracefully { _ in } }
+    /// The clients' loops end first, because they pass work to the others.
+    func beginShutdown(_ done: @escaping @Sendable () -> Void = {}) {
+        let endOthers: @Sendable () -> Void = { [nodeLoop, group] in
+            nodeLoop.end { group.shutdownGracefully { _ in done() } }
+        }
+        guard let clients else { return endOthers() }
+        clients.shutdownGracefully { _ in endOthers() }
     }
 }

@@ -82,7 +82,7 @@ package final class SharedServices: Sendable {
             ConnectionBudget.fitToProcess(settings.limits, mayRaise: settings.changesProcess, logger),
             into: ContainerMemory.limit())
         let resources = ProcessResources(clientLoopCount: settings.kind == .host ? settings.threads.clientLoopCount : 0)
-        let loop = NIOLoop(resources.loops.node)
+        let loop = resources.loops.nodeLoop
         preparation = resources.thread(named: "raft-files")
         worker = resources.thread(named: "raft-certificates")
         let exchange = RevocationExchange(tls, peers: routes.peers, worker: worker, logger: logger)

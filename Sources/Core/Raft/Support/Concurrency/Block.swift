@@ -6,15 +6,15 @@ package final class Block: Activated {
 }
 
 /// Like ``Block``, for work that a caller waits for. Exactly one of the two closures runs, even if the loop has ended.
-final class AwaitedBlock: Activated {
+package final class AwaitedBlock: Activated {
     private let body: @Sendable () -> Void
     private let ended: @Sendable () -> Void
 
     /// - Parameter ended: Called instead of `body` if the loop ends first.
-    init(_ body: @escaping @Sendable () -> Void, ifEnded ended: @escaping @Sendable () -> Void) {
+    package init(_ body: @escaping @Sendable () -> Void, ifEnded ended: @escaping @Sendable () -> Void) {
         self.body = body
         self.ended = ended
     }
-    func activate() { body() }
-    func loopEnded() { ended() }
+    package func activate() { body() }
+    package func loopEnded() { ended() }
 }

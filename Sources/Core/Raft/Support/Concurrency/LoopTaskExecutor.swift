@@ -8,8 +8,8 @@ internal import Synchronization
 ///
 /// The node cannot work while such a task runs, so the task must never block or compute for long.
 ///
-/// Once a ``ThreadLoop`` has ended, as a node's own threads do when it stops, the tasks continue on the threads of the
-/// default pool. A NIO event loop does not report its end, so wait for the tasks before you shut it down.
+/// Once the loop has ended, as those of a node or a host do when it stops, the tasks continue on the threads of the
+/// default pool. A NIO event loop of your own may not report its end, so wait for the tasks before you shut it down.
 ///
 /// An actor whose `unownedExecutor` is the loop is no substitute. In Swift 6.3 its continuations resume on the shared
 /// pool first and then return to the actor, unless the task prefers an executor.
