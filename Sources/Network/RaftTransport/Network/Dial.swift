@@ -86,9 +86,12 @@ final class Dial: @unchecked Sendable {
             )
         }
         if let address = target.address { return connect(to: [address], of: target, timeout, expecting) }
-        inquiry = names.look(up: target) { [self] answer in
+        let inquiry = names.look(up: target) { [self] answer in
             eventLoop.execute { self.found(answer, target, timeout, expecting) }
         }
+        self.inquiry = inquiry
+        // The timer fails if the event loop shuts down, which a late answer must not use.
+        timer?.futureResult.whenFailure { [names] _ in names.cancel(inquiry) }
     }
 
     private func found(

@@ -20,6 +20,8 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     private let limits: TransportLimits
     private let connections: ConnectionSet
     private let bulkConnections: ConnectionSet
+    private let loop: NIOLoop
+    private let isStopped = Locked(false)
 
     /// The connections of one purpose, on its loop.
     private final class ConnectionSet: @unchecked Sendable {
@@ -73,6 +75,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         self.peerServer = peerServer
         self.routes = routes
         self.limits = limits
+        self.loop = loop
         connections = ConnectionSet(.peer, loop.eventLoop)
         bulkConnections = ConnectionSet(.snapshot, bulk ?? loop.eventLoop)
     }
@@ -205,7 +208,11 @@ public final class TLSTransport: Transport, @unchecked Sendable {
         if let address = target.address { return probe(target, [address], again: Self.probePauses[...], refused) }
         _ = NameResolver.shared.look(up: target) { [weak self] answer in
             guard let self, case .success(let addresses) = answer else { return }
-            probe(target, addresses, again: Self.probePauses[...], refused)
+            // A lookup can outlast the node. The lock makes the probe reach the loop before `stop()` returns, or never.
+            isStopped.withLock { isStopped in
+                guard !isStopped else { return }
+                self.loop.post(Block { self.probe(target, addresses, again: Self.probePauses[...], refused) })
+            }
         }
     }
 
@@ -246,6 +253,7 @@ public final class TLSTransport: Transport, @unchecked Sendable {
     }
 
     public func stop() {
+        isStopped.withLock { $0 = true }
         server.beginStop()
         peerServer?.beginStop()
         connections.stop()

@@ -79,6 +79,23 @@ struct NameResolverTests {
         nameServer.speak()
     }
 
+    @Test("A dial stops waiting for a name when its event loop shuts down")
+    func endedLoop() async throws {
+        let nameServer = NameServer()
+        defer { nameServer.speak() }
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        var dial: Dial? = Dial(
+            to: "slow.example:1", tls: try authority.context(.client, "alice"), purpose: .client, on: group.next(),
+            limits: AttackLab.patient, names: NameResolver { nameServer.answer($0) }
+        ) { _ in }
+        dial?.begin(timeout: .seconds(3600)) { _ in nil }
+        let isReleased = { [weak dial] in dial == nil }
+        dial = nil
+        try await eventually("the lookup has begun") { nameServer.askedCount.withLock { $0 } > 0 }
+        try await group.shutdownGracefully()
+        #expect(isReleased())
+    }
+
     @Test("The system resolver finds this machine by name, and reports why another name fails")
     func system() async throws {
         let endpoint = try Endpoint("localhost:7001")
