@@ -13,6 +13,8 @@ struct SnapshotRecovery: Sendable {
     /// The configurations of the snapshots and of the log, in order of index.
     private(set) var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
 
+    var terms: TermRuns { TermRuns(purged: log.purged, starts: log.termStarts, last: log.last) }
+
     /// After a crash, a damaged snapshot may still lie beside its replacement. It needs no second one.
     var newest: SnapshotManifest? {
         snapshots.first { $0.last == snapshots[0].last && !unusable.contains($0.id) } ?? snapshots.first

@@ -643,6 +643,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             throw RaftError(
                 .stateMachine, "the state machine has applied entry \(applied), but the log ends at \(start.logEnd)")
         }
+        // Only an equal term proves that the state comes from the entries of this log (Raft §5.3).
+        if let applied, let term = start.terms?.term(at: applied.index), term != applied.term {
+            throw RaftError(
+                .stateMachine,
+                "the state machine has applied entry \(applied), but that entry has term \(term) in the log, so its files belong to another log. Put back the right files, or remove them so that the node rebuilds its state"
+            )
+        }
         if let applied, applied.index >= start.purged.index {
             try sessions.load(from: &machine)
             return applied

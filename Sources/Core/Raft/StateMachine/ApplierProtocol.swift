@@ -47,6 +47,8 @@ struct ApplierStart: Sendable {
     var logEnd: LogID
     /// The entry before the first one that the log holds.
     var purged: LogID = .zero
+    /// The terms of the log's entries; nil if they are not known.
+    var terms: TermRuns?
     /// The snapshots from which the log continues, newest first.
     var snapshots: [SnapshotManifest] = []
     /// The configurations of the snapshots, then those in the log, in order of index.

@@ -61,7 +61,7 @@ public protocol StateMachine: SendableMetatype {
     mutating func open(logEnd: LogID) throws
 
     /// The last entry whose effect the state machine holds after ``open(logEnd:)``, or nil if it is empty. The node
-    /// applies entries from the next one on.
+    /// applies entries from the next one on. It does not start if that entry has another term in its log.
     ///
     /// A state machine with files of its own reads this value from them. One that lives in memory returns nil even if
     /// the log is on disk. It is restored from the newest snapshot, if there is one, and is given every later committed

@@ -196,6 +196,35 @@ struct ApplierTests {
         #expect(error.code == .stateMachine)
     }
 
+    /// A state machine whose files end with a chosen entry.
+    struct Stored: StateMachine {
+        static var sessions: SessionSupport { .none }
+        let lastApplied: LogID?
+        mutating func apply(_ command: Recorder.Word, at id: LogID) -> Int { 0 }
+    }
+
+    @Test("A state is refused if its last entry has another term in the log", arguments: [2, 4, 6, 8] as [LogIndex])
+    func otherTerm(index: LogIndex) throws {
+        let terms = TermRuns(purged: LogID(2, 1), starts: [LogID(3, 2), LogID(6, 4)], last: LogID(8, 4))
+        func open(_ term: Term) -> Result<LogID?, RaftError>? {
+            let loop = ManualLoop()
+            let applier = Applier(
+                machine: Stored(lastApplied: LogID(term: term, index: index)), loop: loop,
+                node: MessageQueue(loop: loop), reader: LogReader(store: MemoryLogStore(), loop: loop), maximumBytes: 60
+            )
+            let answer = Locked<Result<LogID?, RaftError>?>(nil)
+            applier.open(ApplierStart(logEnd: terms.last, purged: terms.purged, terms: terms)) { result in
+                answer.withLock { $0 = result }
+            }
+            loop.run()
+            return answer.withLock { $0 }
+        }
+        let right = try #require(terms.term(at: index))
+        #expect(try open(right)?.get() == LogID(term: right, index: index))
+        guard case .failure(let error)? = open(3) else { return #expect(Bool(false), "accepted") }
+        #expect(error.code == .stateMachine && error.message.contains("belong to another log"))
+    }
+
     @Test("Closing answers all waiting callers and refuses later ones")
     func close() {
         let stage = Stage()

@@ -43,7 +43,8 @@ package enum OfflineReplay {
         )
         let opened = Locked<Result<LogID?, RaftError>?>(nil)
         let start = ApplierStart(
-            logEnd: recovery.log.last, purged: recovery.log.purged, snapshots: recovery.snapshots,
+            logEnd: recovery.log.last, purged: recovery.log.purged, terms: recovery.terms,
+            snapshots: recovery.snapshots,
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID)
         applier.open(start) { result in opened.withLock { $0 = result } }
         loop.run()

@@ -112,7 +112,7 @@ actor NodeLifecycle {
         }
         parts.transport.remember(recovery.configurations.map(\.configuration))
         let applierStart = ApplierStart(
-            logEnd: recovery.log.last, purged: recovery.log.purged,
+            logEnd: recovery.log.last, purged: recovery.log.purged, terms: recovery.terms,
             snapshots: recovery.snapshots.filter { !recovery.unusable.contains($0.id) },
             configurations: recovery.configurations, clusterGenerationID: recovery.membership.clusterGenerationID,
             incarnation: recovery.log.incarnation)
