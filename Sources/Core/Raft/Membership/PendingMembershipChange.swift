@@ -11,4 +11,6 @@ struct PendingMembershipChange: Sendable {
     /// How long the caller waits, or nil if there is no limit.
     var timeout: Duration?
     var call: PendingCompletion
+    /// Until when the change waits for a learner; nil until it has had to.
+    var learnerDeadline: Instant?
 }

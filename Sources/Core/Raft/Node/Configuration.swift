@@ -112,8 +112,8 @@ public struct Configuration: Sendable {
     /// How many entries a member may lag behind the leader and still be promoted to voter, or be made leader.
     public var maximumReplicationLag = 1000
     /// How long a member must be steady before it is promoted automatically, or before leadership moves to it because
-    /// it is preferred. A steady member answers within the minimum election timeout, and lags at most
-    /// ``maximumReplicationLag`` entries. A new leader measures from the start. The time must be above zero.
+    /// it is preferred. A steady member answers within the minimum election timeout, and has caught up.
+    /// A new leader measures from the start. The time must be above zero.
     public var steadyInterval: Duration = .seconds(5)
     /// How long a leader waits before it transfers leadership to a preferred member, and again after a failed attempt.
     /// A leader that is far from a quorum waits as long before it transfers leadership to a near member. A leader whose

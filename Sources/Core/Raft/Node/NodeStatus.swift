@@ -222,7 +222,7 @@ public struct PeerStatus: Sendable, Hashable {
     public var sinceHeard: Duration
     /// How many entries of the leader's log the peer is not known to hold.
     public var lag: UInt64
-    /// How long the peer has been steady: answering, and near the end of the log, at every heartbeat. Nil if it is not
+    /// How long the peer has been steady: answering, and caught up with its log and its state, at every heartbeat. Nil if it is not
     /// steady. A new leader measures from the start.
     public var steadyFor: Duration?
     /// The shortest recent round trip to the peer; nil if none was measured.

@@ -25,8 +25,8 @@ extension RaftNode {
         /// - Parameters:
         ///   - id: The id of the new node.
         ///   - address: Its address, as the transport expects it.
-        ///   - blocking: Whether to wait until the learner can be promoted, that is, until it lags at most
-        ///     ``Configuration/maximumReplicationLag`` entries.
+        ///   - blocking: Whether to wait until the learner has caught up: it has restored and applied what it got, so it
+        ///     can serve and be promoted.
         ///   - promotedWhenReady: Whether this leader or a later one promotes the learner automatically once it has
         ///     caught up and is steady. Nil uses the leader's ``Configuration/promotesLearners``.
         ///   - seen: Make the change only if this entry still holds the current configuration; see ``currentID``.
@@ -71,7 +71,7 @@ extension RaftNode {
             try await perform(.promoteWhenReady(id, isWanted), ifUnchangedSince: seen, timeout: timeout)
         }
 
-        /// Promotes a learner to voter.
+        /// Promotes a learner to voter. Waits about a second for a learner that has nearly caught up.
         ///
         /// - Throws: ``RaftError/Code/learnerLags``, ``RaftError/Code/notALearner``, ``RaftError/Code/unknownNode``,
         ///   ``RaftError/Code/quorumAtRisk``, or the same errors as
@@ -106,7 +106,7 @@ extension RaftNode {
         }
 
         /// Replaces the whole set of voters in one change. Former voters are removed, or stay as learners if
-        /// `keepingOthers` is true.
+        /// `keepingOthers` is true. Waits about a second for learners that have nearly caught up.
         ///
         /// - Throws: ``RaftError/Code/learnerLags``, ``RaftError/Code/unknownNode``,
         ///   ``RaftError/Code/emptyMembership``, ``RaftError/Code/quorumAtRisk``, or the same errors as

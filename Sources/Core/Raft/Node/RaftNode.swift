@@ -341,7 +341,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         ///
         /// The transfer takes at most the minimum election timeout (``Configuration/electionTimeout``). Meanwhile
         /// `propose` is refused, and other calls wait. If the time runs out, this node continues to lead and throws. The target
-        /// may still start an election later if the request reaches it late.
+        /// may still start an election later if the request reaches it late. Before it begins, the transfer waits at most
+        /// as long for a target whose state machine is behind; writes and reads continue during that wait.
         ///
         /// - Throws:
         ///   - ``RaftError/Code/alreadyLeader``, ``RaftError/Code/unknownNode``, ``RaftError/Code/notAVoter``,

@@ -43,6 +43,8 @@ struct RoundTimes: Sendable {
         let at: Instant
         /// The commit index at that time, or nil if the leader did not know it yet.
         let commitIndex: LogIndex?
+        /// The last entry that the leader had applied at that time.
+        var lastApplied: LogIndex = 0
     }
     private static let maximumCount = 256
     private var beginnings: Deque<Beginning> = []
@@ -57,6 +59,11 @@ struct RoundTimes: Sendable {
 
     /// The entry that was committed at this time or a little earlier; nil if the rounds do not go back so far.
     func commitIndex(at moment: Instant) -> LogIndex? { beginnings.last { $0.at <= moment }?.commitIndex }
+
+    /// The entry that was applied at this time or a little earlier, or else at the oldest round; nil if there is none.
+    func lastApplied(at moment: Instant) -> LogIndex? {
+        (beginnings.last { $0.at <= moment } ?? beginnings.first)?.lastApplied
+    }
 
     /// Returns the newest recorded round that is not after `round`. It did not begin later than `round` did.
     func latest(through round: UInt64) -> Beginning? { beginnings.last { $0.round <= round } }

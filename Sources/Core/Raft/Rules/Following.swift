@@ -287,6 +287,7 @@ enum Following {
         reply.isWitness = state.settings.environment.isWitness
         reply.isTrapped = isTrapped
         reply.neededState = state.neededState
+        reply.lastApplied = state.lastApplied
         reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
         if let budget = state.stateBudget {
             (reply.isBacklogged, reply.capacity) = (state.isBacklogged, state.isVoter ? 0 : budget.capacity)

@@ -229,6 +229,8 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var isTrapped = false
     /// Whether the sender wants no entries until it has applied more of those that it has.
     package var isBacklogged = false
+    /// The last entry that the sender's state machine has applied. Nil before 0.8.0.
+    package var lastApplied: LogIndex?
     /// The longest recent pause of the sender; 0 if none was long enough to matter.
     package var pauseMilliseconds: UInt16 = 0
     /// A learner's ``StateBudget/capacity``; 0 if it has none.

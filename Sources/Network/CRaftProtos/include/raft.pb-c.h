@@ -487,10 +487,15 @@ struct  Raft__Peer__V1__HeartbeatReply
   uint64_t *measured_peers;
   size_t n_round_trip_microseconds;
   uint32_t *round_trip_microseconds;
+  /*
+   * The last entry that the node's state machine has applied. Meaningless unless has_last_applied, which is false before 0.8.0.
+   */
+  uint64_t last_applied;
+  protobuf_c_boolean has_last_applied;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

@@ -61,6 +61,8 @@ extension PeerCodec {
             body.digest = heartbeat.digest?.value ?? 0
             body.is_witness = heartbeat.isWitness ? 1 : 0
             body.needed_state = heartbeat.neededState?.rawValue ?? 0
+            body.last_applied = heartbeat.lastApplied?.rawValue ?? 0
+            body.has_last_applied = heartbeat.lastApplied == nil ? 0 : 1
             body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
             var reached = heartbeat.reached.map(\.rawValue)
@@ -205,6 +207,7 @@ extension PeerCodec {
                 reply.pauseMilliseconds = UInt16(clamping: body.pause_milliseconds)
                 reply.wallClock = body.wall_clock
                 if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
+                if body.has_last_applied != 0 { reply.lastApplied = LogIndex(body.last_applied) }
                 (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }
                 reply.reached = UnsafeBufferPointer(start: body.reached, count: body.n_reached).map { NodeID($0) }

@@ -89,9 +89,11 @@ enum Act: Equatable {
     }
 
     /// Sets the random time mark of a heartbeat reply to zero. Only the node that created it can interpret it.
+    /// Also leaves out what the node has applied, which `ServingTests` checks.
     private static func unmarked(_ reply: PeerReply) -> PeerReply {
         guard case .heartbeat(var reply) = reply else { return reply }
         reply.mark = 0
+        reply.lastApplied = nil
         return .heartbeat(reply)
     }
 

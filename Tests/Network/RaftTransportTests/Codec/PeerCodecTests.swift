@@ -159,6 +159,7 @@ struct PeerCodecTests {
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
                     takesPassedOn: flag)
                 reply.neededState = 7
+                reply.lastApplied = zone.map { _ in flag ? 9 : 0 }
                 reply.pauseMilliseconds = 450
                 reply.missingPeers = flag ? [2, 300] : []
                 reply.roundTrips = flag ? [1: .zero, 7: .microseconds(61_234)] : [:]

@@ -175,6 +175,7 @@ extension LeaderRules {
         if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {
             advanceMembership(&state, &effects)
         }
+        resumeDeferredTransfer(state, &effects)
         continuePushes(state, &effects)
         settleCopies(configuration, state, &effects)
         nextAppend = nil

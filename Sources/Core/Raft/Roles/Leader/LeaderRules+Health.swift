@@ -8,7 +8,7 @@ extension LeaderRules {
             let isSteady =
                 peer.stream != nil && state.now - peer.contact.answeredAt < state.timing.electionTimeout.lowerBound
                 && peer.state == .replicate
-                && isNearEnd(peer, state)
+                && servingLag(of: peer, state) == nil
             progress[at].contact.noteSteady(isSteady, now: state.now)
             let holdsAll = peer.presence.storedIndex >= state.log.last.index
             let isSilent = state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
@@ -27,13 +27,6 @@ extension LeaderRules {
     private func isLate(_ peer: Progress, allowing longestWrite: Duration, _ state: borrowing NodeState) -> Bool {
         // It may have had nothing to store for one heartbeat interval of that time.
         state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + longestWrite / 4
-    }
-
-    /// Whether the peer holds all but the latest entries. Under load a distant peer lacks everything that is on its way, so
-    /// what was committed a second ago is enough.
-    func isNearEnd(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
-        if peer.lag(behind: state.log.last.index) <= UInt64(state.settings.maximumReplicationLag) { return true }
-        return rounds.commitIndex(at: state.now - .seconds(1)).map { peer.matchIndex >= $0 } ?? false
     }
 
     /// Whether another voter may do better than this leader, whose log write takes too long. Members that share a disk stall

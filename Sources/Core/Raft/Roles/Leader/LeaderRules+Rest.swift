@@ -61,6 +61,9 @@ extension LeaderRules {
         guard !state.isResting, progress.allSatisfy({ hasAgreedToRest($0) || isAway($0, state) }),
             isQuorum(state, where: hasAgreedToRest)
         else { return }
+        // No report comes during the rest, so the last one must show that nothing is left to apply.
+        let last = state.log.last.index
+        guard progress.allSatisfy({ $0.applied.hasApplied(through: last) || isAway($0, state) }) else { return }
         state.restTerm = state.currentTerm
     }
 
@@ -104,7 +107,7 @@ extension LeaderRules {
                 || (peer.facts.zone != nil && configuration.zone(of: peer.peer) != nil)
                 || (configuration.preference(of: peer.peer) == .preferred && state.preference != .preferred
                     && state.settings.environment.share?.avoids(peer.peer) != true)
-            return peer.matchIndex == last && !peer.needsNotice(ofCommit: last) && !isAwaited
+            return peer.matchIndex == last && !peer.needsNotice(ofCommit: last) && !peer.applied.isBehind && !isAwaited
         }
     }
 }

@@ -9,12 +9,28 @@ extension LeaderRules {
     mutating func beginTransfer(
         to requestedTarget: NodeID?, _ call: PendingCompletion, _ state: borrowing NodeState, _ effects: inout Effects
     ) {
-        if let refusal = refusal(ofTransferTo: requestedTarget, state) {
-            effects.add(.fail([call], refusal))
-            return
+        let deadline = state.now + state.timing.electionTimeout.lowerBound
+        attempt(TransferRequest(target: requestedTarget, deadline: deadline, call: call), state, &effects)
+    }
+
+    /// Called at the end of each step.
+    mutating func resumeDeferredTransfer(_ state: borrowing NodeState, _ effects: inout Effects) {
+        if let request = deferredTransfer.take() { attempt(request, state, &effects) }
+    }
+
+    private mutating func attempt(_ request: TransferRequest, _ state: borrowing NodeState, _ effects: inout Effects) {
+        guard let refusal = refusal(ofTransferTo: request.target, state) else {
+            guard let target = request.target ?? defaultTarget(state) else { return }
+            return pass(to: target, .asked, request.call, state, &effects)
         }
-        guard let target = requestedTarget ?? defaultTarget(state) else { return }
-        pass(to: target, .asked, call, state, &effects)
+        let awaitsState =
+            (refusal.code == .targetLags || refusal.code == .noSuccessor)
+            && applyingSuccessors(state).contains { request.target == nil || request.target == $0.peer }
+        if awaitsState, state.now < request.deadline {
+            deferredTransfer = request
+        } else {
+            effects.add(.fail([request.call], refusal))
+        }
     }
 
     mutating func pass(
@@ -54,6 +70,10 @@ extension LeaderRules {
                 .transferInProgress,
                 "leadership is already being transferred to node \(transfer.target); try again when that has ended")
         }
+        if deferredTransfer != nil {
+            return RaftError(
+                .transferInProgress, "another transfer waits for its target; try again when that has ended")
+        }
         if configuration.isJoint {
             return RaftError(
                 .changeInProgress,
@@ -64,7 +84,7 @@ extension LeaderRules {
             guard defaultTarget(state) == nil else { return nil }
             return RaftError(
                 .noSuccessor,
-                "no other voter can take over leadership: none that may lead answers, is near the end of the log, reaches a majority and accepts commands; the status of node \(state.me) shows why"
+                "no other voter can take over leadership: none that may lead answers, has caught up, reaches a majority and accepts commands; the status of node \(state.me) shows why"
             )
         }
         guard configuration.contains(target) else {
@@ -132,22 +152,16 @@ extension LeaderRules {
                 "node \(peer.peer) does not reach the members \(missing), so no majority could elect it; repair the network, or choose another voter"
             )
         }
-        if case .snapshot = peer.state {
-            return RaftError(.targetLags, "node \(peer.peer) is receiving a snapshot; wait until that is complete")
-        }
-        let lag = peer.lag(behind: state.log.last.index)
-        // The peer's log is unknown until its first answer.
-        guard peer.matchIndex > 0, !isNearEnd(peer, state) else { return nil }
-        return RaftError(
-            .targetLags,
-            "node \(peer.peer) is \(lag) entries behind; at most \(state.settings.maximumReplicationLag) are allowed (maximumReplicationLag)"
-        )
+        // What is unknown until the peer's first answers, the transfer will find out.
+        guard let lag = servingLag(of: peer, state), lag != .unknown else { return nil }
+        return RaftError(.targetLags, "node \(peer.peer) \(lag.reason(state.settings))")
     }
 
     // MARK: Choosing a successor
 
-    /// The best voter to lead next. It must be in contact and near the end of the log. Among those, room for more
-    /// entries counts first, then the leadership preference, then being near a quorum, then the most complete log.
+    /// The best voter to lead next. It must be in contact, and not be known to lag. Among those, room for more entries
+    /// counts first, then being known to have caught up, then the leadership preference, then being near a quorum, then the
+    /// most complete log.
     ///
     /// - Parameters:
     ///   - includesNever: Also accept members that should never lead. For a leader that must go, they are better than
@@ -160,9 +174,11 @@ extension LeaderRules {
         guard wanted.count > 1, let configuration = state.membership.current else { return wanted.first?.peer }
         let distances = distances(of: configuration.voters, state)
         let ids = wanted.map(\.peer)
-        func rank(_ peer: Progress) -> (Int, Int, Int, LogIndex) {
+        func rank(_ peer: Progress) -> (Int, Int, Int, Int, LogIndex) {
+            let certainty = servingLag(of: peer, state) == nil ? 1 : 0
             let nearness = distances.isNear(peer.peer, comparedWith: ids) ? 1 : 0
-            return (peer.facts.fitness, configuration.preference(of: peer.peer).rank, nearness, peer.matchIndex)
+            let preference = configuration.preference(of: peer.peer).rank
+            return (peer.facts.fitness, certainty, preference, nearness, peer.matchIndex)
         }
         return wanted.max { rank($0) < rank($1) }?.peer
     }
@@ -179,6 +195,27 @@ extension LeaderRules {
             if unfitness(toLead: peer, state) == nil { found.append(peer) }
         }
         return found
+    }
+
+    /// The voters that could lead if their state machines were not behind.
+    private func applyingSuccessors(_ state: borrowing NodeState) -> [Progress] {
+        progress.filter { peer in
+            guard peer.stream != nil, state.membership.current?.isVoter(peer.peer) == true,
+                case .state? = servingLag(of: peer, state)
+            else { return false }
+            return unfitness(toLead: peer, state)?.code == .targetLags
+        }
+    }
+
+    /// The successor of a leader that must go while no voter can serve: the one that has applied the most. An election
+    /// would only add its timeout to the pause, and might choose a worse one.
+    func lastResortSuccessor(
+        _ state: borrowing NodeState, where isWanted: (Progress) -> Bool = { _ in true }
+    ) -> NodeID? {
+        func rank(_ peer: Progress) -> (Int, LogIndex, LogIndex) {
+            (peer.facts.fitness, peer.applied.lastApplied ?? 0, peer.matchIndex)
+        }
+        return applyingSuccessors(state).filter(isWanted).max { rank($0) < rank($1) }?.peer
     }
 
     func mayTransferUnasked(_ state: borrowing NodeState) -> Bool {
@@ -259,7 +296,7 @@ extension LeaderRules {
         let longest = state.timing.electionTimeout.lowerBound / 2
         let able = progress.filter { peer in
             (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
-                && !doubtsLinks(of: peer, state)
+                && !doubtsLinks(of: peer, state) && servingLag(of: peer, state) == nil
         }.map(\.peer)
         let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
         if let target { pass(to: target, cause, nil, state, &effects) }
@@ -275,6 +312,8 @@ extension LeaderRules {
         guard let current = transfer, !current.isSent, let at = position(of: current.target),
             progress[at].stream != nil, progress[at].hasBeenSent(through: state.log.last.index)
         else { return }
+        // The target's first report may have come after the transfer began. A stopping leader has no time to wait for it.
+        guard !progress[at].applied.isBehind || state.isStopping else { return }
         transfer?.isSent = true
         sendTimeoutNow(at, state, &effects)
     }
@@ -309,11 +348,15 @@ extension LeaderRules {
             leadership.failedAt = state.now
         case .asked, .stopping: break
         }
-        let lag = position(of: failed.target).map { progress[$0].lag(behind: state.log.last.index) } ?? 0
+        let target = position(of: failed.target).map { progress[$0] }
+        var shortfall = "is \(target?.lag(behind: state.log.last.index) ?? 0) entries behind"
+        if let target, target.applied.isBehind, let lag = servingLag(of: target, state) {
+            shortfall = lag.reason(state.settings)
+        }
         let reason =
             failed.isSent
             ? "node \(failed.target) was asked to start an election but did not win in time"
-            : "node \(failed.target) did not catch up in time; it is \(lag) entries behind"
+            : "node \(failed.target) did not catch up in time; it \(shortfall)"
         effects.warn("term \(state.currentTerm): leadership transfer failed: \(reason); this node remains the leader")
         if let call = failed.call {
             effects.add(
@@ -324,6 +367,7 @@ extension LeaderRules {
     /// Ends the transfer when this node stops leading. It has succeeded if the target was asked to start an election
     /// and a later term has begun.
     mutating func endTransfer(_ state: borrowing NodeState, _ effects: inout Effects) {
+        if let request = deferredTransfer.take() { effects.add(.fail([request.call], state.notLeader())) }
         guard let ended = transfer.take() else { return }
         if ended.isSent, state.currentTerm > leadership.term {
             state.settings.reached(.transferSucceeded)
@@ -351,7 +395,12 @@ extension LeaderRules {
         state.isStopping = true
         guard let call else { return .become(.stopped(nil)) }
         state.stopRequests.append(call)
-        if transfer == nil, let target = fittestSuccessor(state, includesNever: true) {
+        // A transfer that still waits for its target's state machine must not keep out a voter that can serve.
+        if let waiting = transfer, !waiting.isSent, let at = position(of: waiting.target), progress[at].applied.isBehind
+        {
+            fail(waiting, &state, &effects)
+        }
+        if transfer == nil, let target = fittestSuccessor(state, includesNever: true) ?? lastResortSuccessor(state) {
             pass(to: target, .stopping, nil, state, &effects)
         }
         return transfer == nil ? .become(.stopped(nil)) : .stay

@@ -13,6 +13,7 @@ struct LeaderRules: RoleRules {
     var evidence: Evidence?
     var hasNewRound = false
     var transfer: LeadershipTransfer?
+    var deferredTransfer: TransferRequest?
     var membershipWork = MembershipWork()
     var leadership = LeadershipWork()
     var pushes: [SnapshotPush] = []
@@ -309,6 +310,7 @@ struct LeaderRules: RoleRules {
     private func hasOnlyWrites(_ state: borrowing NodeState) -> Bool {
         transfer == nil && reads.isEmpty && copies.isEmpty && pushes.isEmpty && membershipWork.isEmpty
             && state.isConfigurationCommitted && state.traces.isEmpty && state.now >= heartbeatDelay.regularUntil
+            && deferredTransfer == nil
             && progress.indices.allSatisfy { at in
                 progress[at].state == .replicate && !progress[at].isWitness && progress[at].relay.entrySender == nil
             }

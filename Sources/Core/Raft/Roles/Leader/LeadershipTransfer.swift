@@ -36,6 +36,15 @@ struct LeadershipTransfer: Sendable {
     var isSent = false
 }
 
+/// A requested transfer that has not begun. Writes and reads continue while it waits for its target's state machine.
+struct TransferRequest: Sendable {
+    /// Nil for the best voter.
+    let target: NodeID?
+    /// After this moment it is refused instead.
+    let deadline: Instant
+    let call: PendingCompletion
+}
+
 /// What a leader remembers for automatic transfers and promotions.
 struct LeadershipWork: Sendable {
     /// When this leader was elected, and in which term.

@@ -25,16 +25,20 @@ extension LeaderRules {
                 effects.add(.fail([order.call], error))
                 return
             }
-            membershipWork.deferredChange = (order, order.timeout.map { state.now + $0 })
+            membershipWork.deferredChange = .init(order: order, deadline: order.timeout.map { state.now + $0 })
             return
         }
         let request = completed(order.request, configuration, state).promotingByDefault(state.settings.promotesLearners)
+        var obstacle: VoteObstacle?
         let outcome = MembershipChange.outcome(of: request, in: bound(configuration, state)) { learner in
-            unfitness(of: learner, state)
+            obstacle = self.obstacle(toVoteOf: learner, state)
+            return obstacle?.error
         }
         let waiting = MembershipWork.Waiting(call: order.call, deadline: order.timeout.map { state.now + $0 })
         switch outcome {
         case .refused(let error):
+            // A redirection cannot wait, because the change that it redirects goes on.
+            if obstacle?.isBrief == true, !isRedirection, awaitLearner(order, orRefuseWith: error, state) { return }
             effects.add(.fail([order.call], error))
         case .unchanged:
             if case .redirect(let voters)? = order.request.membership {
@@ -77,6 +81,19 @@ extension LeaderRules {
             if case .changeAddress(let id, _)? = order.request.membership { membershipWork.found[id] = nil }
             enter(next, &state, &effects)
         }
+    }
+
+    /// Defers a change of voters, so that each later step tries it again. Returns false if it cannot wait any longer.
+    private mutating func awaitLearner(
+        _ order: PendingMembershipChange, orRefuseWith refusal: RaftError, _ state: borrowing NodeState
+    ) -> Bool {
+        let end = order.learnerDeadline ?? state.now + learnerTimeout(state)
+        guard state.now < end, membershipWork.deferredChange == nil else { return false }
+        var order = order
+        order.learnerDeadline = end
+        membershipWork.deferredChange = .init(
+            order: order, deadline: order.timeout.map { state.now + $0 }, refusal: refusal)
+        return true
     }
 
     /// The next configuration, if the request asks for fewer copies while other changes must wait for a commit.
@@ -140,11 +157,23 @@ extension LeaderRules {
         membershipWork.requestedVoters = voters.sorted()
     }
 
-    /// The reason why a learner cannot become a voter; nil if it can. It must answer, its incarnation must be bound by
-    /// the configuration, it must hold that configuration, and it must lag so little that it catches up within an
-    /// election.
+    private struct VoteObstacle {
+        let error: RaftError
+        /// Whether the learner may be merely a round trip behind.
+        let isBrief: Bool
+    }
+
+    /// The reason why a learner cannot become a voter; nil if it can.
     func unfitness(of learner: NodeID, _ state: borrowing NodeState) -> RaftError? {
-        func lags(_ reason: String) -> RaftError { RaftError(.learnerLags, "node \(learner) \(reason)") }
+        obstacle(toVoteOf: learner, state)?.error
+    }
+
+    /// A learner must answer and be able to serve. The configuration must bind its incarnation, and it must hold that
+    /// configuration.
+    private func obstacle(toVoteOf learner: NodeID, _ state: borrowing NodeState) -> VoteObstacle? {
+        func lags(_ reason: String, isBrief: Bool = false) -> VoteObstacle {
+            VoteObstacle(error: RaftError(.learnerLags, "node \(learner) \(reason)"), isBrief: isBrief)
+        }
         guard learner != state.me else { return nil }
         guard let at = position(of: learner), progress[at].stream != nil else {
             let reason = position(of: learner).flatMap { progress[$0].contact.lastFailure }
@@ -159,17 +188,15 @@ extension LeaderRules {
         guard isInContact(learner, state) else {
             return lags("\(silence(of: learner, state)); an unreachable voter would only weaken the cluster")
         }
-        if let reason = doubtAboutRoom(at: at, state) { return lags(reason) }
-        guard state.membership.current?.member(learner)?.incarnation != nil,
-            progress[at].matchIndex >= state.membership.currentID.index
-        else {
-            return lags(
-                "does not hold the current configuration (entry \(state.membership.currentID)) yet; wait until it does")
+        if let reason = lackOfRoom(at: at, state) { return lags(reason) }
+        if let lag = servingLag(of: progress[at], state) {
+            return lags(lag.reason(state.settings), isBrief: lag.mayBeOutdated)
         }
-        guard isNearEnd(progress[at], state) else {
+        let isBound = state.membership.current?.member(learner)?.incarnation != nil
+        guard isBound, progress[at].matchIndex >= state.membership.currentID.index else {
             return lags(
-                "is \(progress[at].lag(behind: state.log.last.index)) entries behind; at most \(state.settings.maximumReplicationLag) are allowed (maximumReplicationLag)"
-            )
+                "does not hold the current configuration (entry \(state.membership.currentID)) yet; wait until it does",
+                isBrief: isBound || progress[at].facts.incarnation != nil)
         }
         return nil
     }
@@ -258,9 +285,14 @@ extension LeaderRules {
         else { return }
         let (now, timing) = (state.now, state.timing)
         let isPatient = stepDownDeadline - now > timing.electionTimeout.lowerBound - timing.heartbeatInterval
-        let successor = fittestSuccessor(state, includesNever: true) { peer in
+        func isWanted(_ peer: Progress) -> Bool {
             isResponsive(peer, now, timing) && (isPatient || peer.matchIndex == last)
         }
+        let canAnyServe = successors(state) { _ in true }.contains { isResponsive($0, now, timing) }
+        let successor =
+            canAnyServe
+            ? fittestSuccessor(state, includesNever: true, where: isWanted)
+            : lastResortSuccessor(state, where: isWanted)
         guard let successor, let at = position(of: successor), progress[at].matchIndex == last else { return }
         state.settings.reached(.leaverPassedOn)
         effects.info("term \(state.currentTerm): steps down in favour of node \(successor)")
@@ -312,7 +344,7 @@ extension LeaderRules {
                     .unknownNode, "node \(catchUp.learner) was removed before it had caught up", outcome: .unknown)
                 effects.add(.fail([catchUp.waiting.call], error))
             } else if state.membership.current?.isVoter(catchUp.learner) == true
-                || unfitness(of: catchUp.learner, state) == nil
+                || isReadyForCallers(catchUp.learner, state)
             {
                 effects.add(.succeed(catchUp.waiting.call))
             } else if let at = position(of: catchUp.learner), progress[at].facts.isIncompatible,
@@ -333,6 +365,14 @@ extension LeaderRules {
         }
     }
 
+    /// Whether a new member could be promoted, and has applied its own admission. Until then it serves nothing; see
+    /// ``StateFloor``.
+    private func isReadyForCallers(_ learner: NodeID, _ state: borrowing NodeState) -> Bool {
+        let admission = state.membership.currentID.index
+        return position(of: learner).map { progress[$0].applied.hasApplied(through: admission) } != false
+            && unfitness(of: learner, state) == nil
+    }
+
     // MARK: Time
 
     /// Ends calls whose deadline has passed, and streams to members that have left.
@@ -350,7 +390,7 @@ extension LeaderRules {
                 .deadlineExceeded,
                 "the change was not begun, because the configuration of entry \(state.membership.currentID) is not committed yet; check which members answer, and try again",
                 outcome: .nothingHappened)
-            effects.add(.fail([deferred.order.call], error))
+            effects.add(.fail([deferred.order.call], deferred.refusal ?? error))
             membershipWork.deferredChange = nil
         }
         for relaxing in membershipWork.relaxing where isOver(relaxing) {

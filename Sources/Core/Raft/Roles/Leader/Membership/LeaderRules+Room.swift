@@ -11,10 +11,4 @@ extension LeaderRules {
         }
         return progress[at].facts.isFull == true ? "has a full disk; free some space there" : nil
     }
-
-    /// The same, or that the learner has not said yet how much room it has.
-    func doubtAboutRoom(at: Int, _ state: borrowing NodeState) -> String? {
-        guard progress[at].facts.isFull == nil else { return lackOfRoom(at: at, state) }
-        return state.stateBudget?.neededCapacity ?? 0 > 0 ? "has not reported its disk yet; try again soon" : nil
-    }
 }

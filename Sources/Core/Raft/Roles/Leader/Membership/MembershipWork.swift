@@ -21,6 +21,16 @@ struct MembershipWork: Sendable {
         let waiting: Waiting
     }
 
+    /// A request that waits for the commit of a configuration that only binds incarnations, or for a learner that is nearly
+    /// ready.
+    struct DeferredChange: Sendable {
+        let order: PendingMembershipChange
+        /// The end of its caller's timeout.
+        let deadline: Instant?
+        /// Why the learner is not ready; nil if the request waits for a commit.
+        var refusal: RaftError?
+    }
+
     /// A removed member. Its stream stays open for a while, so that the member learns of its removal.
     struct Departure: Sendable {
         let peer: NodeID
@@ -45,9 +55,7 @@ struct MembershipWork: Sendable {
     /// The addresses of members that were found somewhere else than the configuration says; see
     /// ``Configuration/addresses``.
     var found: [NodeID: String] = [:]
-    /// A request that arrived while a configuration that only binds incarnations was uncommitted, and the end of its
-    /// caller's patience.
-    var deferredChange: (order: PendingMembershipChange, deadline: Instant?)?
+    var deferredChange: DeferredChange?
     var confirmations: [Confirmation] = []
     var catchUps: [CatchUp] = []
     /// Sorted by id.

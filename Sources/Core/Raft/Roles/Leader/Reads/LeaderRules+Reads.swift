@@ -86,7 +86,8 @@ extension LeaderRules {
         rounds.note(
             .init(
                 round: reads.round, at: state.now,
-                commitIndex: state.commitIndex >= openingIndex ? state.commitIndex : nil),
+                commitIndex: state.commitIndex >= openingIndex ? state.commitIndex : nil,
+                lastApplied: state.lastApplied),
             spacing: state.markSpacing)
     }
 

@@ -75,6 +75,7 @@ extension LeaderRules {
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
             progress[at].facts.declinesLeadership = reply.declinesLeadership
+            noteApplied(reply, at, state)
             if let missing = reply.missingPeers {
                 progress[at].facts.missingPeers = missing
                 progress[at].facts.roundTrips = reply.roundTrips

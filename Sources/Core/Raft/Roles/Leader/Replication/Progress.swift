@@ -61,6 +61,7 @@ struct Progress: Sendable {
 
     var contact: PeerContact
     var facts = PeerFacts()
+    var applied = AppliedProgress()
     var marks = ReadMarks()
     var notice = CommitNotice()
     var relay = Relay()
@@ -103,6 +104,7 @@ struct Progress: Sendable {
         matchIndex = 0
         contact.streamStarted()
         facts.streamStarted(incarnation, versions)
+        applied = AppliedProgress()
         notice = CommitNotice()
         // The peer may run another release now.
         relay.isAble = false
@@ -156,6 +158,7 @@ struct Progress: Sendable {
     /// already past it.
     mutating func installed(through index: LogIndex, now: Instant) {
         presence.stored(through: index, now: now)
+        applied.storedSnapshot(through: index)
         if index > matchIndex {
             matchIndex = index
             movedAt = now
