@@ -61,8 +61,9 @@ extension LeaderRules {
     /// index: if all state machines are busy, a successor is no worse than this leader.
     mutating func noteApplied(_ reply: HeartbeatReply, _ at: Int, _ state: borrowing NodeState) {
         let moment = state.now - Self.toleratedLag - (progress[at].contact.roundTrip.shortest ?? .zero)
+        let due = moment > leadership.since ? rounds.lastApplied(at: moment) : nil
         let lastApplied = progress[at].isWitness ? nil : reply.lastApplied
-        progress[at].applied.reported(lastApplied, due: rounds.lastApplied(at: moment) ?? state.lastApplied)
+        progress[at].applied.reported(lastApplied, due: due ?? leadership.appliedAtElection)
     }
 
     /// How long a change of voters waits for a learner that is nearly ready. One that keeps up needs no longer for an entry.

@@ -54,6 +54,7 @@ struct LeaderRules: RoleRules {
         leadership.since = state.now
         leadership.timers.since = state.now
         leadership.term = state.currentTerm
+        leadership.appliedAtElection = state.lastApplied
         for digest in state.digests.list { compare(digest, of: state.me, &effects) }
         if let configuration = openingConfiguration(state) {
             enter(configuration, &state, &effects)

@@ -50,6 +50,8 @@ struct LeadershipWork: Sendable {
     /// When this leader was elected, and in which term.
     var since: Instant = .zero
     var term: Term = 0
+    /// What it had applied by then. A young leader knows of no earlier state to compare its peers with.
+    var appliedAtElection: LogIndex = 0
     var timers = DerivedTimers()
     /// When the last automatic transfer failed. The next one waits for a while.
     var failedAt: Instant?

@@ -165,6 +165,17 @@ struct ServingTests {
         }
     }
 
+    @Test("A leader that was just elected expects only what it had applied at its election")
+    func youngLeader() {
+        let desk = Leaders.leader()
+        desk.now += desk.state.settings.heartbeatInterval
+        var reply = HeartbeatReply(term: 3, stream: Leaders.stream(2), round: 0, isRejected: false)
+        reply.lastApplied = 0
+        desk.step([.tick, .reply(.heartbeat(reply), from: 2)])
+        let lag = desk.rules.servingLag(of: desk.rules.progress[0], desk.state)
+        #expect(lag == nil)
+    }
+
     @Test("A member can serve if the leader's own state machine is no further")
     func allSlow() {
         let group = Group()
