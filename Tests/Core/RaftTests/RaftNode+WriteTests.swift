@@ -5,13 +5,13 @@ import Testing
 @testable import Raft
 
 /// Members in one process, for any state machine.
-private struct Members<Machine: StateMachine> {
+private struct Members<Machine: StateMachine & Sendable> {
     let network = LocalNetwork()
     var nodes: [RaftNode<Machine>] = []
 
     /// - Parameter count: how many of the three voters are started.
     init(
-        starting count: Int = 3, _ machine: () -> sending Machine, configure: (inout Configuration) -> Void = { _ in }
+        starting count: Int = 3, _ machine: () -> Machine, configure: (inout Configuration) -> Void = { _ in }
     ) async throws {
         for id in [1, 2, 3].prefix(count).map({ NodeID($0) }) {
             let loops = NodeLoops.threads(name: "node-\(id)")

@@ -46,21 +46,25 @@ struct CodableWriteTests {
     func value() async throws {
         let jobs = [Job(worker: 3, claimed: LogID(term: 2, index: 9))]
         try await atEachMember(returning: jobs) { node in
-            #expect(try await node.write(.init()) == jobs)
-            #expect(try await node.writeWithID(.init()).output == jobs)
+            let (first, second) = try await (node.write(.init()), node.writeWithID(.init()).output)
+            #expect(first == jobs && second == jobs)
         }
     }
 
     @Test("Both cases of a Result", arguments: [true, false])
     func result(succeeds: Bool) async throws {
         let result: Result<[String], Refusal> = succeeds ? .success(["a"]) : .failure(.unknown("b"))
-        try await atEachMember(returning: result) { node in #expect(try await node.write(.init()) == result) }
+        try await atEachMember(returning: result) { node in
+            let output = try await node.write(.init())
+            #expect(output == result)
+        }
     }
 
     @Test("A Result without a value")
     func emptyResult() async throws {
         try await atEachMember(returning: Result<Void, Refusal>.success(())) { node in
-            #expect(try await node.write(.init()).failure == nil)
+            let output = try await node.write(.init())
+            #expect(output.failure == nil)
         }
     }
 

@@ -82,7 +82,7 @@ struct ApplicationHostTests {
     func write() async throws {
         try await host { host in
             try await host.create("a", on: [1], timeout: patience)
-            let node = try await host.group("a")
+            let node = try host.group("a")
             #expect(try await node.write(.add(2), timeout: patience) == 2)
             let (total, id) = try await node.writeWithID(.addLater(3, .zero), timeout: patience)
             #expect(total == 2)

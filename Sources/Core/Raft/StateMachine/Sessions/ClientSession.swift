@@ -19,7 +19,7 @@ package struct ClientSession: Sendable {
         (self.id, lowestUnanswered, nextNumber) = (id, first, first)
     }
 
-    var openCount: Int { open.nonzeroBitCount }
+    package var openCount: Int { open.nonzeroBitCount }
 
     /// The cluster keeps every reply from the lowest unanswered one on. So one slow command would let later ones fill the
     /// session, and would then itself be refused for good.
