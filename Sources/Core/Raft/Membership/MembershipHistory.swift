@@ -25,6 +25,11 @@ struct MembershipHistory: Sendable {
     /// not known.
     var before: ClusterConfiguration? { entries.last { $0.members != membersID }?.configuration }
 
+    /// The newest configuration that is committed through `index`, or nil if there is none.
+    func newest(committedThrough index: LogIndex) -> ClusterConfiguration? {
+        entries.last { $0.id.index <= index }?.configuration
+    }
+
     /// The newest configuration in which the node votes, among those that a later leader may still put in force: from the
     /// newest one that is committed through `index` on.
     func newest(inWhichVotes id: NodeID, committedThrough index: LogIndex) -> ClusterConfiguration? {

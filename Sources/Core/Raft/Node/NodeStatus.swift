@@ -38,8 +38,6 @@ public struct NodeStatus: Sendable {
     public var applicationVersion: UInt32 = 0
     /// The newest cluster version that is known to be committed.
     package var clusterVersion = ClusterVersion.first
-    /// The last committed configuration whose versions were noted.
-    private var versionsID = LogID.zero
     /// What the fields about members and leader were last derived from.
     private var source: (changeCount: Int, isCommitted: Bool, leader: NodeID?, removedBy: NodeID?) = (
         -1, false, nil, nil
@@ -115,10 +113,10 @@ public struct NodeStatus: Sendable {
     private mutating func updateMembers(_ state: borrowing NodeState) {
         configuration = state.membership.current
         configurationID = state.membership.currentID
-        if versionsID != configurationID, state.isConfigurationCommitted {
-            versionsID = configurationID
-            clusterVersion = max(clusterVersion, configuration?.policy.version ?? .first)
-            applicationVersion = max(applicationVersion, configuration?.policy.applicationVersion ?? 0)
+        // Each role begins with a new status, often while the newest configuration is not committed.
+        if let policy = state.membership.newest(committedThrough: state.commitIndex)?.policy {
+            clusterVersion = max(clusterVersion, policy.version)
+            applicationVersion = max(applicationVersion, policy.applicationVersion)
         }
         leader = state.leaderHint
         isRemoved = state.isRemoved

@@ -131,6 +131,20 @@ struct LeaderRulesVersionsTests {
         }
     }
 
+    @Test("A role that begins during a change of members still knows the committed version")
+    func versionInNewRole() throws {
+        let members = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
+        let raised = try ClusterConfiguration(
+            voterSets: [[1]], members: members.members, policy: .init(version: .newest))
+        for (committed, expected) in [(raised, ClusterVersion.newest), (members, .first)] {
+            let desk = Desk(FollowerRules(), configuration: committed)
+            var effects = Effects()
+            desk.state.write(keeping: .zero, [batch(from: 1, [1])], configurations: [(LogID(1, 1), raised)], &effects)
+            let status = NodeStatus(desk.state, role: .follower, cluster: "c", incarnation: Incarnation(rawValue: 1))
+            #expect(status.clusterVersion == expected)
+        }
+    }
+
     // MARK: Members that are too old
 
     private func appends(_ peer: NodeID, _ acts: [Act]) -> [AppendRequest] { LeaderRulesPeersTests.appends(peer, acts) }
