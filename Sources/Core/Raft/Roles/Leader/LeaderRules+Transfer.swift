@@ -332,6 +332,9 @@ extension LeaderRules {
         reconsiderSuccessor(state)
         let target = if let transfer { transfer.isSent ? transfer.target : nil } else { membershipWork.successor }
         guard let target, let at = position(of: target) else { return }
+        // The first request may have gone to a process that has ended since. The next one has yet to replay its log.
+        let applied = progress[at].applied
+        guard applied.hasReported && !applied.isBehind || transfer == nil || state.isStopping else { return }
         state.settings.reached(.timeoutNowRepeated)
         sendTimeoutNow(at, state, &effects)
     }

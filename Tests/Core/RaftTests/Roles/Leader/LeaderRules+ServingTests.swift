@@ -328,6 +328,17 @@ struct ServingTests {
         #expect(caller.error?.code == .transferTimedOut && group.askedToCampaign == [3])
     }
 
+    @Test("The request to campaign is not repeated to a target that has restarted and replays its log")
+    func restartedTarget() {
+        let group = Group()
+        let caller = group.transfer(to: 2)
+        #expect(group.askedToCampaign == [2])
+        group.connect(2)
+        group.stuck[2] = 0
+        group.pass(.ms(1500))
+        #expect(caller.error?.code == .transferTimedOut && group.askedToCampaign == [2])
+    }
+
     @Test("A preferred member gets the leadership only when it can serve")
     func preference() {
         let group = Group()
