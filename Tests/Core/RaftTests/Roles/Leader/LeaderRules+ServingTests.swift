@@ -20,6 +20,14 @@ struct ServingTests {
         var leaderApplies = true
         private(set) var askedToCampaign: [NodeID] = []
 
+        /// - Parameter unheard: Learners that the leader, which was just elected, has not reached yet.
+        init(unheard: [NodeID]) {
+            desk = Members.leader(learners: unheard)
+            silent = Set(unheard)
+            for peer in [2, 3] as [NodeID] { connect(peer) }
+            pass(.ms(100))
+        }
+
         init(learners: [NodeID] = [], configure: (inout Configuration) -> Void = { _ in }) {
             desk = Members.leader(learners: learners) {
                 $0.steadyInterval = .seconds(2)
@@ -250,6 +258,17 @@ struct ServingTests {
         group.distant = []
         group.pass(.ms(300))
         #expect(caller.answerCount == 1 && caller.error == nil && group.voters == [1, 2, 3, 4, 5])
+    }
+
+    @Test("A new leader waits for a learner's first answer")
+    func newLeader() {
+        let group = Group(unheard: [4])
+        let caller = group.ask(.promote(4))
+        #expect(caller.answerCount == 0)
+        group.silent = []
+        group.connect(4)
+        group.pass(.ms(600))
+        #expect(caller.answerCount == 1 && caller.error == nil && group.voters == [1, 2, 3, 4])
     }
 
     @Test("That wait ends if the learner falls silent, stores nothing, or the caller's timeout is over")

@@ -175,18 +175,25 @@ extension LeaderRules {
             VoteObstacle(error: RaftError(.learnerLags, "node \(learner) \(reason)"), isBrief: isBrief)
         }
         guard learner != state.me else { return nil }
+        let contact = position(of: learner).map { progress[$0].contact }
+        // A new leader may commit with its neighbours before the first answer of a distant learner can arrive.
+        let isAwaited =
+            contact?.hasAnswered == false && contact?.lastFailure == nil
+            && state.now - leadership.since < state.timing.electionTimeout.lowerBound
         guard let at = position(of: learner), progress[at].stream != nil else {
-            let reason = position(of: learner).flatMap { progress[$0].contact.lastFailure }
+            let reason = contact?.lastFailure
             return lags(
-                "cannot be reached\(reason.map { ": \($0)" } ?? ""); an unreachable voter would only weaken the cluster"
-            )
+                "cannot be reached\(reason.map { ": \($0)" } ?? ""); an unreachable voter would only weaken the cluster",
+                isBrief: isAwaited)
         }
         if let reason = state.membership.current.flatMap({ incompatibility(of: progress[at], $0) }) {
             return lags(reason)
         }
         // A connection can stay open for seconds after the peer's host has died.
         guard isInContact(learner, state) else {
-            return lags("\(silence(of: learner, state)); an unreachable voter would only weaken the cluster")
+            return lags(
+                "\(silence(of: learner, state)); an unreachable voter would only weaken the cluster", isBrief: isAwaited
+            )
         }
         if let reason = lackOfRoom(at: at, state) { return lags(reason) }
         if let lag = servingLag(of: progress[at], state) {
