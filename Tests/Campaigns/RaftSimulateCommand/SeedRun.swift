@@ -62,6 +62,8 @@ struct SeedRun: Hashable, Sendable {
         case .hosts: try HostSimulation(seed: seed, onLine: onLine).run()
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
         case .maintenance: try MaintenanceSimulation(seed: seed, onLine: onLine).run()
+        case .routine, .routineCrashes:
+            try RoutineSimulation.run(seed: seed, hasCrashes: profile == .routineCrashes, onLine: onLine)
         default: try ServiceSimulation(seed: seed, focus: profile, onLine: onLine).run()
         }
     }

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftApplication
 
 /// A simulated node with a program's state machine or application.
@@ -30,7 +30,7 @@ struct SimulatedMember<Machine: StateMachine> {
 }
 
 extension NodeParts {
-    func makeNode<Machine: StateMachine>(
+    package func makeNode<Machine: StateMachine>(
         _ machine: sending Machine, _ configuration: Configuration
     ) throws(RaftError) -> RaftNode<Machine> {
         try RaftNode(

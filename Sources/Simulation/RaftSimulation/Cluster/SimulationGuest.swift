@@ -49,7 +49,7 @@ package struct SimulationWorld {
     package let seed: UInt64
     /// Reports an event as one line.
     package let say: @Sendable (@autoclosure () -> String) -> Void
-    let checker: SafetyChecker
+    package let checker: SafetyChecker
     let network: SimulatedNetwork
     let nodes: [SimulatedNode]
 

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// The behaviour of the network in a run.
 public struct NetworkProfile: Sendable {
@@ -103,6 +103,13 @@ package final class SimulatedNetwork: @unchecked Sendable {
     /// Delays all messages that are sent in these directions until the time is over. They then arrive all at once.
     func clog(_ pairs: [Pair], nanoseconds: Int64) {
         for pair in pairs { clogged[pair] = max(clogged[pair] ?? 0, scheduler.nanoseconds + nanoseconds) }
+    }
+
+    /// Closes every link from and to a node. New ones can be opened at once.
+    package func closeLinks(of node: NodeID) {
+        for link in links where link.from.node == node || link.to == node {
+            sever(link, "connection closed by node \(node)")
+        }
     }
 
     func unclog() { (clogged, busyUntil) = ([:], [:]) }

@@ -150,7 +150,7 @@ extension SafetyChecker {
     ///
     /// Invariant I20: A snapshot restores the state and sessions after its last entry. All nodes have the same state
     /// after the same entry.
-    func restored(_ state: UInt64, after command: LogIndex, through last: LogID, on node: NodeID) {
+    package func restored(_ state: UInt64, after command: LogIndex, through last: LogID, on node: NodeID) {
         if command > 0, let expected = applied[command]?.state, expected != state {
             fail("I20", "node \(node) restored a state that differs from the one after entry \(command)")
         }

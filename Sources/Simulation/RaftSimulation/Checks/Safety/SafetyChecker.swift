@@ -469,14 +469,14 @@ package final class SafetyChecker: @unchecked Sendable {
     /// Records that the client was told that this command certainly has no effect.
     ///
     /// Invariant I19: A command is never applied if its caller was told that nothing happened.
-    func refused(_ serial: UInt64) {
+    package func refused(_ serial: UInt64) {
         refusedSerials.insert(serial)
         if appliedSerials[serial] != nil { fail("I19", "call \(serial) was refused after it had been applied") }
     }
 
     /// Invariant I5: All nodes apply the same commands, in order and after their commit, at the index the caller was
     /// told.
-    func applied(_ serial: UInt64, at id: LogID, on node: NodeID, state: UInt64) {
+    package func applied(_ serial: UInt64, at id: LogID, on node: NodeID, state: UInt64) {
         if let other = applied[id.index] {
             if other.serial != serial {
                 fail(
