@@ -27,6 +27,6 @@ struct Orders: StateMachine, Codable {
     /// Orders a gift, or without the wrapping as long as some member runs version 1.
     static func orderGift(_ item: String, at node: RaftNode<Orders>) async throws(RaftError) -> Int {
         let isSupported = node.status.applicationVersion >= version
-        return try await node.propose(Order(item: item, isGift: isSupported ? true : nil))
+        return try await node.write(Order(item: item, isGift: isSupported ? true : nil))
     }
 }
