@@ -219,7 +219,7 @@ struct RaftNodeWriteTests {
         await members.stop()
     }
 
-    @Test("A machine with files and no word about sessions still starts with a plain output, and stops at a session")
+    @Test("A machine with files and no word about sessions writes without them, and stops at one that it has lost")
     func filesWithoutSessions() async throws {
         struct Filed: StateMachine {
             var lastApplied: LogID?
@@ -238,15 +238,20 @@ struct RaftNodeWriteTests {
             return node
         }
         let first = try await start(Filed())
+        try await first.untilLeader()
+        try await first.barrier()
+        // The leader may be recording its own versions at this moment.
+        try await eventually("the newest version") {
+            try? await first.membership.raiseVersion()
+            return first.status.clusterVersion == .newest
+        }
         let id = try await first.writeWithID(.init(1)).id
+        #expect(first.status.sessions.sessions == 0)
         await first.stop()
         let second = try await start(Filed(lastApplied: id))
-        try await second.untilLeader()
-        try await second.propose(.init(2))
-        try await eventually("the node stops") {
-            try? await second.write(.init(3))
-            return second.status.role == .stopped
-        }
+        try await second.write(.init(2))
+        second.registerSession(for: nil, ProposalOptions()) { _ in }
+        try await eventually("the node stops") { second.status.role == .stopped }
         #expect(second.status.stopReason?.message.contains("does not store client sessions") == true)
     }
 

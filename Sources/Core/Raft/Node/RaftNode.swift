@@ -19,6 +19,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
+    let logger: Logger
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
     let batchCallType = BatchCall<Machine.Output>.self
@@ -106,6 +107,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         gate.begin(bootstrap == nil ? configuration.environment.past : .founding)
         var nodeLogger = logger
         nodeLogger[metadataKey: "node"] = "\(configuration.id)"
+        self.logger = nodeLogger
         let stores = NodeStores(log: store, snapshots: snapshots)
         let parts = NodeParts(
             settings: configuration, loops: loops, stores: stores, transport: transport, mailbox: mailbox,

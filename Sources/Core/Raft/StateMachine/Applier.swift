@@ -143,6 +143,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if run.calls.isEmpty, let delay { delay.order(run) } else { mailbox.post(.apply(run)) }
     }
     nonisolated var sessionOwners: [SessionID: String] { publishedSessions.owners.withLock { $0 } }
+    nonisolated var wouldLoseSessions: Bool { publishedSessions.wouldBeLost.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { publishedSessions.counts.withLock { $0 } }
     nonisolated func readSessions(_ done: @escaping @Sendable (SessionTable) -> Void) {
         if !mailbox.post(.readSessions(done)) { done(SessionTable()) }

@@ -63,8 +63,8 @@ public protocol StateMachine: SendableMetatype {
     /// The last entry whose effect the state machine holds after ``open(logEnd:)``, or nil if it is empty. The node
     /// applies entries from the next one on. It does not start if that entry has another term in its log.
     ///
-    /// A state machine with files of its own reads this value from them. One that lives in memory returns nil even if
-    /// the log is on disk. It is restored from the newest snapshot, if there is one, and is given every later committed
+    /// A state machine with files of its own reads this value from them. One that lives in memory leaves this property
+    /// out, even if the log is on disk. It is restored from the newest snapshot, if there is one, and is given every later committed
     /// command again.
     var lastApplied: LogID? { get }
 
@@ -210,7 +210,10 @@ public enum StateMachineExecution: Sendable {
 extension StateMachine {
     public static var execution: StateMachineExecution { .worker }
     public mutating func open(logEnd: LogID) throws {}
-    public var lastApplied: LogID? { nil }
+    public var lastApplied: LogID? {
+        DefaultLastApplied.noteRead()
+        return nil
+    }
     public var stateDigest: UInt64? { nil }
     public mutating func close() throws {}
     public func localProperties() -> LocalProperties<Self> { LocalProperties() }

@@ -1,3 +1,5 @@
+internal import Logging
+
 // Sends what the ``WriteQueue`` has ready, and tells it the answers. Attempts begin on the node's loop, so the commands of
 // many tasks share a proposal.
 
@@ -8,6 +10,7 @@ struct WriteSchedule {
     /// Whether a look is posted to the loop.
     var isPosted = false
     var hasEnded = false
+    var hasWarnedOfSessions = false
 
     /// Returns whether the caller must post a look.
     mutating func needsLook() -> Bool {
@@ -106,6 +109,14 @@ extension RaftNode {
     /// Whether every member remembers the replies of this state machine.
     private func hasSessions(at version: ClusterVersion) -> Bool {
         guard Machine.sessions != .none else { return false }
+        if applier.wouldLoseSessions {
+            if !writes.withLock({ exchange(&$0.hasWarnedOfSessions, with: true) }) {
+                logger.warning(
+                    "\(Machine.self) implements lastApplied but not `sessions`, so writes have no session, and a lost leader can leave their outcome unknown. With files of its own, return .kept from `sessions` and store them, or return .none. In memory, remove lastApplied"
+                )
+            }
+            return false
+        }
         guard let demand = settings.environment.plainOutputs, version < .plainOutputs else { return true }
         demand.note()
         return false

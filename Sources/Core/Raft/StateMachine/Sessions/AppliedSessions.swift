@@ -7,6 +7,8 @@ final class PendingSessionCall: PendingValue<SessionID>, @unchecked Sendable {
 struct PublishedSessions: Sendable {
     let counts = Locked(SessionCounts())
     let owners = Locked<[SessionID: String]>([:])
+    /// Whether the state machine has files of its own, and says nothing about sessions. Known once it is open.
+    let wouldBeLost = Locked(false)
 }
 
 /// The client sessions of a replica. They stand between the log and the state machine, so every state machine has them.
@@ -65,6 +67,8 @@ final class AppliedSessions<Machine: StateMachine> {
     func load(from machine: inout Machine) throws(RaftError) {
         guard hasSessions else { return }
         guard Machine.sessions == .kept else {
+            let hasFiles = !DefaultLastApplied.isUsed(by: &machine)
+            published.wouldBeLost.withLock { $0 = hasFiles }
             hasLostSessions = machine.lastApplied != nil
             // With other outputs, programs of earlier releases have no sessions and need not say so.
             if hasLostSessions, Machine.Output.self is any ReplicatedOutput.Type { throw Self.lostSessions }
@@ -82,7 +86,7 @@ final class AppliedSessions<Machine: StateMachine> {
     private static var lostSessions: RaftError {
         RaftError(
             .stateMachine,
-            "\(Machine.self) has files of its own but does not store client sessions in them; return .kept from `sessions` and store them, or return .none"
+            "\(Machine.self) has files of its own but does not store client sessions in them; return .kept from `sessions`, store them, and delete those files so that they are rebuilt. Return .none only if the cluster has never used a session"
         )
     }
 
