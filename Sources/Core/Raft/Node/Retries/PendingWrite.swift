@@ -33,6 +33,10 @@ final class QueuedWrite: @unchecked Sendable {
     func finalError(_ error: RaftError) -> RaftError {
         var message = error.message
         if error.code == .deadlineExceeded, let lastRefusal { message += "; the last obstacle: \(lastRefusal.message)" }
+        if error.code == .sessionExpired {
+            message =
+                "an attempt at the command got no answer, and its session has ended since. The command may have been applied: check the state"
+        }
         return error.with(message: message, outcome: isUnderWay || isInDoubt ? .unknown : .nothingHappened)
     }
 }

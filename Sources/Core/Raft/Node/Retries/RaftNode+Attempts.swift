@@ -91,7 +91,7 @@ extension RaftNode {
         }
         let inSessions = hasSessions(at: version)
         let (ready, commands, registers) = writes.withLock { schedule in
-            let (ready, registers) = schedule.queue.takeReady(inSessions: inSessions)
+            let (ready, registers) = schedule.queue.takeReady(inSessions: inSessions, now: loop.now)
             return (ready, ready.map(\.command), registers)
         }
         if registers { register() }
@@ -128,7 +128,7 @@ extension RaftNode {
             var failed: [QueuedWrite] = []
             let isFinal = result.failure.map { !isTemporary($0) } ?? false
             continueWrites(afterPause: result.failure != nil) { queue in
-                queue.noteRegistration(of: try? result.get())
+                queue.noteRegistration(of: try? result.get(), now: loop.now)
                 if isFinal {
                     failed = queue.takeAll()
                 } else if let error = result.failure {
@@ -158,9 +158,11 @@ extension RaftNode {
         }
         var ended: [(write: QueuedWrite, error: RaftError)] = []
         continueWrites(afterPause: failures.contains { $0?.isTemporary == true }) { queue in
-            for (write, failure) in zip(batch, failures) {
-                guard let failure else {
-                    queue.noteSuccess(of: write)
+            let now = loop.now
+            for (at, write) in batch.enumerated() {
+                guard let failure = failures[at] else {
+                    let byteCount = if case .stored(let bytes) = replies[at] { bytes.count } else { 0 }
+                    queue.noteSuccess(of: write, replyBytes: byteCount, now: now)
                     continue
                 }
                 guard let error = queue.note(failure.error, of: write, isTemporary: failure.isTemporary) else {

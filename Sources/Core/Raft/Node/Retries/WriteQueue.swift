@@ -7,7 +7,15 @@ internal import DequeModule
 ///
 /// Invariant: a command that may have had an effect is sent again only with the same number in the same session.
 struct WriteQueue {
+    /// What decides how long the cluster keeps a silent session.
+    private struct SessionUse {
+        var answeredAt: Instant
+        /// At least the size of the replies that no command has acknowledged.
+        var replyBytes = 0
+    }
+
     private var sessions: SessionPool
+    private var uses: [SessionID: SessionUse] = [:]
     private var waiting: Deque<QueuedWrite> = []
     /// Open commands between two attempts.
     private var refused: [QueuedWrite] = []
@@ -19,6 +27,8 @@ struct WriteQueue {
     private let maximumCount: Int
     private let maximumBytes: Int
     private let maximumSessions: Int
+    private let sessionTimeout: Duration
+    private let ownReplyBytes: Int
 
     init(_ settings: Configuration, seed: UInt64) {
         let perSession = max(1, min(ClientSession.capacity, settings.maximumSessionReplies / 2))
@@ -26,6 +36,8 @@ struct WriteQueue {
         random = RandomSource(seed: seed)
         maximumCount = min(settings.maximumForwardedCalls, settings.maximumWaitingCalls)
         maximumBytes = settings.maximumForwardedBytes
+        sessionTimeout = settings.sessionTimeout
+        ownReplyBytes = settings.maximumSessionReplyBytes
         // The members must not displace each other's sessions, nor those of clients.
         maximumSessions = max(1, min(maximumCount / perSession, settings.maximumSessions / 16))
     }
@@ -38,11 +50,12 @@ struct WriteQueue {
     // MARK: Sending
 
     /// Returns the commands to send now, and whether to register a session for those that stay.
-    mutating func takeReady(inSessions: Bool) -> (writes: [QueuedWrite], registers: Bool) {
+    mutating func takeReady(inSessions: Bool, now: Instant) -> (writes: [QueuedWrite], registers: Bool) {
         var ready: [QueuedWrite] = []
         for write in exchange(&refused, with: []) {
             if write.isSettled { close(write) } else { ready.append(write) }
         }
+        if !waiting.isEmpty { forgetIdleSessions(now: now) }
         var registers = false
         while let write = waiting.first {
             if !write.isSettled {
@@ -64,6 +77,22 @@ struct WriteQueue {
         return (ready, registers)
     }
 
+    /// Gives no more commands to sessions that the cluster may end soon. If the first attempt at such a command were lost,
+    /// nobody could tell whether the session had ended before it.
+    private mutating func forgetIdleSessions(now: Instant) {
+        for id in sessions.sessions.map(\.id) {
+            guard let use = uses[id] else { continue }
+            let borrows = use.replyBytes > ownReplyBytes
+            let lifetime = borrows ? min(sessionTimeout, SharedReplyBudget.silenceLimit) : sessionTimeout
+            if now - use.answeredAt > lifetime / 2 { forget(id) }
+        }
+    }
+
+    private mutating func forget(_ session: SessionID) {
+        sessions.forget(session)
+        uses[session] = nil
+    }
+
     /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
     mutating func hold(because obstacle: RaftError) {
         for write in exchange(&refused, with: []) {
@@ -81,7 +110,11 @@ struct WriteQueue {
 
     // MARK: Answers
 
-    mutating func noteSuccess(of write: QueuedWrite) {
+    mutating func noteSuccess(of write: QueuedWrite, replyBytes: Int, now: Instant) {
+        if let request = write.command.session, let use = uses[request.session] {
+            let earlier = request.lowestUnanswered == request.sequence ? 0 : use.replyBytes
+            uses[request.session] = SessionUse(answeredAt: now, replyBytes: earlier &+ replyBytes)
+        }
         // It stays under way for a caller that gives up at this moment.
         close(write)
     }
@@ -94,7 +127,7 @@ struct WriteQueue {
         write.lastRefusal = error
         let session = write.command.session?.session
         // After a dropped reply another sender may hold the session: see ``ClientSession``.
-        if let session, error.code == .sessionExpired || error.code == .replyDropped { sessions.forget(session) }
+        if let session, error.code == .sessionExpired || error.code == .replyDropped { forget(session) }
         // An expired session's error speaks for earlier attempts too, but this queue knows them better.
         if error.outcome == .unknown, error.code != .sessionExpired { write.isInDoubt = true }
 
@@ -108,12 +141,14 @@ struct WriteQueue {
         return nil
     }
 
-    /// Ends the registration that ``takeReady(inSessions:)`` has asked for.
+    /// Ends the registration that ``takeReady(inSessions:now:)`` has asked for.
     ///
     /// - Parameter session: nil if it has failed.
-    mutating func noteRegistration(of session: SessionID?) {
+    mutating func noteRegistration(of session: SessionID?, now: Instant) {
         isRegistering = false
-        if let session { sessions.add(session, random: Double(random.next() >> 11) * 0x1p-53) }
+        guard let session else { return }
+        sessions.add(session, random: Double(random.next() >> 11) * 0x1p-53)
+        uses[session] = SessionUse(answeredAt: now)
     }
 
     private mutating func close(_ write: QueuedWrite) {

@@ -15,7 +15,7 @@ struct WriteQueueTests {
         var settings = Configuration(id: 1)
         configure(&settings)
         var queue = WriteQueue(settings, seed: 1)
-        queue.noteRegistration(of: SessionID(7))
+        queue.noteRegistration(of: SessionID(7), now: .zero)
         let writes = (0..<count).map { _ in
             let command = EncodedCommand(Array(repeating: 0, count: bytes), requiredVersion: 0, session: nil)
             let write = QueuedWrite(command, deadline: .zero, entry: nil)
@@ -29,12 +29,15 @@ struct WriteQueueTests {
     @Test("A burst fills its session, asks once for another, and waits")
     func burst() {
         var (queue, _) = queue(of: 300)
-        let first = queue.takeReady(inSessions: true)
+        let first = queue.takeReady(inSessions: true, now: .zero)
         #expect(first.writes.count == ClientSession.capacity && first.registers)
-        let second = queue.takeReady(inSessions: true)
+        let second = queue.takeReady(inSessions: true, now: .zero)
         #expect(second.writes.isEmpty && !second.registers)
-        queue.noteRegistration(of: SessionID(9))
-        #expect(queue.takeReady(inSessions: true).writes.allSatisfy { $0.command.session?.session == SessionID(9) })
+        queue.noteRegistration(of: SessionID(9), now: .zero)
+        #expect(
+            queue.takeReady(inSessions: true, now: .zero).writes.allSatisfy {
+                $0.command.session?.session == SessionID(9)
+            })
     }
 
     @Test("A command that is overtaken by many others still has room in its session")
@@ -42,13 +45,13 @@ struct WriteQueueTests {
         var (queue, writes) = queue(of: 1000)
         var table = SessionTable()
         _ = table.register(SessionLimits(Configuration(id: 1)), at: 7)
-        var ready = queue.takeReady(inSessions: true).writes.dropFirst()
+        var ready = queue.takeReady(inSessions: true, now: .zero).writes.dropFirst()
         while !ready.isEmpty {
             for write in ready {
                 #expect(table.decide(try #require(write.command.session), at: LogID(term: 1, index: 8)) == .apply)
-                queue.noteSuccess(of: write)
+                queue.noteSuccess(of: write, replyBytes: 0, now: .zero)
             }
-            ready = queue.takeReady(inSessions: true).writes[...]
+            ready = queue.takeReady(inSessions: true, now: .zero).writes[...]
         }
         #expect(table.decide(try #require(writes[0].command.session), at: LogID(term: 1, index: 9)) == .apply)
     }
@@ -56,19 +59,19 @@ struct WriteQueueTests {
     @Test("Only as many commands and bytes are open as the node can forward, but always one")
     func limits() {
         var (few, _) = queue(of: 10) { $0.maximumForwardedCalls = 3 }
-        #expect(few.takeReady(inSessions: true).writes.count == 3)
+        #expect(few.takeReady(inSessions: true, now: .zero).writes.count == 3)
         var (large, writes) = queue(of: 3, bytes: 2000) { $0.maximumForwardedBytes = 1000 }
-        #expect(large.takeReady(inSessions: true).writes.count == 1)
-        large.noteSuccess(of: writes[0])
-        #expect(large.takeReady(inSessions: true).writes.first === writes[1])
+        #expect(large.takeReady(inSessions: true, now: .zero).writes.count == 1)
+        large.noteSuccess(of: writes[0], replyBytes: 0, now: .zero)
+        #expect(large.takeReady(inSessions: true, now: .zero).writes.first === writes[1])
     }
 
     @Test("A command whose outcome is unknown is sent again with its number, and its caller's error says so")
     func sameNumber() {
         var (queue, writes) = queue(of: 1)
-        let request = queue.takeReady(inSessions: true).writes[0].command.session
+        let request = queue.takeReady(inSessions: true, now: .zero).writes[0].command.session
         #expect(queue.note(Self.lost, of: writes[0], isTemporary: true) == nil)
-        #expect(queue.takeReady(inSessions: true).writes.map(\.command.session) == [request])
+        #expect(queue.takeReady(inSessions: true, now: .zero).writes.map(\.command.session) == [request])
         #expect(queue.note(Self.refused, of: writes[0], isTemporary: true) == nil)
         let error = writes[0].finalError(RaftError(.deadlineExceeded, "too late"))
         #expect(error.outcome == .unknown && error.message == "too late; the last obstacle: no leader")
@@ -77,33 +80,47 @@ struct WriteQueueTests {
     @Test("After its session has expired, a command gets a new one only if it cannot have been applied")
     func expiry() {
         var (queue, writes) = queue(of: 2)
-        _ = queue.takeReady(inSessions: true)
+        _ = queue.takeReady(inSessions: true, now: .zero)
         _ = queue.note(Self.lost, of: writes[0], isTemporary: true)
-        _ = queue.takeReady(inSessions: true)
+        _ = queue.takeReady(inSessions: true, now: .zero)
         #expect(queue.note(Self.expired, of: writes[0], isTemporary: false)?.code == .sessionExpired)
         #expect(queue.note(Self.expired, of: writes[1], isTemporary: false) == nil)
         #expect(writes[1].finalError(Self.refused).outcome == .nothingHappened)
-        #expect(queue.takeReady(inSessions: true).registers)
-        queue.noteRegistration(of: SessionID(9))
-        #expect(queue.takeReady(inSessions: true).writes.map(\.command.session?.session) == [SessionID(9)])
+        #expect(queue.takeReady(inSessions: true, now: .zero).registers)
+        queue.noteRegistration(of: SessionID(9), now: .zero)
+        #expect(queue.takeReady(inSessions: true, now: .zero).writes.map(\.command.session?.session) == [SessionID(9)])
+    }
+
+    @Test(
+        "A session gets no commands after half of the silence for which the cluster keeps it",
+        arguments: [(replyBytes: 8, seconds: 1800), (replyBytes: 100_000, seconds: 15)])
+    func idleSession(replyBytes: Int, seconds: Int) {
+        for isLate in [false, true] {
+            var (queue, writes) = queue(of: 2) { $0.maximumForwardedCalls = 1 }
+            _ = queue.takeReady(inSessions: true, now: .zero)
+            let answeredAt = Instant.zero + .seconds(100)
+            queue.noteSuccess(of: writes[0], replyBytes: replyBytes, now: answeredAt)
+            let next = queue.takeReady(inSessions: true, now: answeredAt + .seconds(seconds + (isLate ? 1 : 0)))
+            #expect(next.registers == isLate && next.writes.isEmpty == isLate)
+        }
     }
 
     @Test("Without a session, only a command that had no effect is sent again")
     func withoutSession() {
         var (queue, writes) = queue(of: 2)
-        #expect(queue.takeReady(inSessions: false).writes.allSatisfy { $0.command.session == nil })
+        #expect(queue.takeReady(inSessions: false, now: .zero).writes.allSatisfy { $0.command.session == nil })
         #expect(queue.note(Self.lost, of: writes[0], isTemporary: true) == Self.lost)
         #expect(queue.note(Self.refused, of: writes[1], isTemporary: true) == nil)
-        #expect(queue.takeReady(inSessions: false).writes.first === writes[1])
+        #expect(queue.takeReady(inSessions: false, now: .zero).writes.first === writes[1])
     }
 
     @Test("A caller that gives up frees its place, and its command is not sent")
     func givenUp() {
         var (queue, writes) = queue(of: 3) { $0.maximumForwardedCalls = 1 }
-        _ = queue.takeReady(inSessions: true)
+        _ = queue.takeReady(inSessions: true, now: .zero)
         _ = queue.note(Self.refused, of: writes[0], isTemporary: true)
         for write in writes[..<2] { write.call?.fail(Self.refused) }
-        #expect(queue.takeReady(inSessions: true).writes.first === writes[2])
+        #expect(queue.takeReady(inSessions: true, now: .zero).writes.first === writes[2])
     }
 
     @Test("The pause doubles while refusals go on, and is short again after a quiet time")
