@@ -2,13 +2,19 @@
 
 #include "bodies.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#if RAFT_LINUX
+#include <sys/syscall.h>
+#endif
 
 // The result is in shared memory, because the program may collect the exit codes of all its children.
 typedef struct {
@@ -29,13 +35,25 @@ void raft_copy_finish(const void *bytes, size_t count) {
 
 static void finish_after_crash(int unused) { raft_copy_finish(NULL, 0); }
 
+// glibc has closefrom only since 2.34, and there it aborts on a kernel before 5.9 unless /proc is mounted.
+static void close_all_files(void) {
+#if RAFT_LINUX && defined(SYS_close_range)
+    if (syscall(SYS_close_range, 0, ~0U, 0) == 0) return;
+#endif
+    // This also frees a descriptor for the list. Counting up to the limit could take minutes.
+    for (int file = 0; file < 1024; file++) close(file);
+    DIR *files = opendir("/dev/fd");
+    if (!files) return;
+    for (struct dirent *entry; (entry = readdir(files));) {
+        const int file = atoi(entry->d_name);
+        if (file != dirfd(files)) close(file);
+    }
+    closedir(files);
+}
+
 // The copy must keep no file locked, print nothing, and run none of the program's handlers.
 static void isolate(unsigned seconds) {
-#if RAFT_LINUX
-    closefrom(0);
-#else
-    for (int file = 0; file < 1024; file++) close(file);
-#endif
+    close_all_files();
     sigset_t blocked;
     sigfillset(&blocked);
     const int numbers[] = {SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGFPE, SIGBUS, SIGALRM};

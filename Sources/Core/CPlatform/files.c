@@ -49,6 +49,9 @@ int raft_write_back(int file, int64_t offset, int64_t length) {
 }
 
 int raft_allocate(int file, int64_t length) {
+    // On a file system without fallocate, glibc reads and writes each block instead. A descriptor that cannot do that is
+    // refused everywhere, so that the mistake shows in any test.
+    if ((fcntl(file, F_GETFL) & O_ACCMODE) != O_RDWR) return EBADF;
 #if RAFT_DARWIN
     struct stat status;
     if (fstat(file, &status) != 0) return errno;

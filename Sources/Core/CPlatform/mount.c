@@ -39,6 +39,7 @@ static int by_sysfs(const char *path, char *text, size_t size) {
 
 /// The unique mount id, which is never reused (Linux 6.8 and later). A newly created container has new ones.
 static int by_mount(const char *path, char *text, size_t size) {
+#ifdef SYS_statx
     // The kernel's layout of `struct statx`: the C library's definition may be older.
     struct { uint32_t mask; uint8_t before[140]; uint64_t mount; uint8_t behind[104]; } status;
     const unsigned unique = 0x4000;
@@ -46,6 +47,9 @@ static int by_mount(const char *path, char *text, size_t size) {
     if (syscall(SYS_statx, AT_FDCWD, path, 0, unique, &status) != 0 || !(status.mask & unique)) return -1;
     snprintf(text, size, "mount-%llu", (unsigned long long)status.mount);
     return 0;
+#else
+    return -1;
+#endif
 }
 
 int raft_mounted_file_system(const char *path, char *text, size_t size) {

@@ -50,6 +50,14 @@ struct PlatformTests {
         #expect(raft_allocate(-1, 10) == EBADF)
     }
 
+    @Test("Reserving space needs a readable file everywhere, as it does on a file system without fallocate")
+    func allocationWithoutReading() throws {
+        let directory = try TemporaryDirectory()
+        let file = open(directory.file("file"), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        defer { withExtendedLifetime(directory) { _ = close(file) } }
+        #expect(file >= 0 && raft_allocate(file, 10) == EBADF)
+    }
+
     @Test("A missing ability is reported as unknown, not as success")
     func fallbacks() {
         #expect(raft_has(RAFT_WRITE_BACK) == (String(cString: raft_platform()) == "linux"))

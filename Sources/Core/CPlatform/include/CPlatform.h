@@ -97,7 +97,8 @@ int raft_sync_data(int file);
 /// Like `raft_sync`, for a file that was changed through this shared mapping.
 int raft_sync_mapped(int file, void *start, size_t size);
 
-/// Reserves disk space for the first bytes of a file, and extends it if it is shorter. Returns 0, or an error number.
+/// Reserves disk space for the first bytes of a file, and extends it if it is shorter. The file must be open for reading and
+/// writing. Returns 0, or an error number.
 int raft_allocate(int file, int64_t length);
 
 /// Asks the system to drop the first bytes of a file from its cache; 0 means all.

@@ -104,7 +104,7 @@ final class IndexFile {
 
     /// LMDB would map a sparse file, and on a full disk its first write there would kill the process.
     private static func makeLockFile(_ path: String) throws(RaftError) {
-        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw CleanShutdownMarker.failure("create", path) }
         defer { close(file) }
         try allocate(file, wholePages(0) / 4)

@@ -52,7 +52,7 @@ final class SpaceReserve {
             shortage = nil
             return
         }
-        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { return }
         defer { close(file) }
         var disk = statvfs()
