@@ -16,14 +16,22 @@ struct ReleaseCheck: Sendable {
         of _: Node.Type, initial: Node.Replicated?, _ settings: ProcessSettings,
         warn: @escaping @Sendable (String) -> Void
     ) {
-        outline = ReleaseOutline.$mayFork.withValue(settings.changesProcess) {
-            Node.outline(initial: initial, version: settings.node.applicationVersion, build: settings.system.build)
-        }
         self.settings = settings
         self.warn = warn
         do { earlier = try settings.releaseFile.read() } catch {
             earlier = nil
             warn("this start does not compare the program with the last one: \(error.message)")
+        }
+        let start = ReleaseOutline.Start(code: settings.system.code, earlier: earlier)
+        outline = ReleaseOutline.$mayFork.withValue(settings.changesProcess) {
+            Node.outline(
+                initial: initial, version: settings.node.applicationVersion, build: settings.system.build, start: start)
+        }
+        if settings.changesProcess, !outline.probeFailures.isEmpty {
+            let reasons = outline.probeFailures.prefix(8).joined(separator: "; ")
+            warn(
+                "this start cannot compare some stored types with other releases, and keeps what was recorded about them: \(reasons); see docs/reference/safeguards.md"
+            )
         }
         if let earlier { outline.noteNewMessages(since: earlier) }
     }
@@ -34,7 +42,7 @@ struct ReleaseCheck: Sendable {
     }
 
     /// False if this program was the last to run on the data.
-    var isNewProgram: Bool { earlier != encoded }
+    var isNewProgram: Bool { earlier.map(outline.isSame) != true }
 
     /// Runs all checks. Blocks, and writes nothing.
     ///
@@ -65,7 +73,7 @@ struct ReleaseCheck: Sendable {
 
     /// Records this program for the next start. Blocks.
     func accept() {
-        guard isNewProgram else { return }
+        guard earlier != encoded else { return }
         do { try settings.releaseFile.write(encoded) } catch {
             warn("cannot record this program for the check at the next start: \(error.message)")
         }
@@ -76,12 +84,17 @@ struct ReleaseCheck: Sendable {
         let remedy =
             "Use optional properties without a value, and a migration. To start all the same, set acceptsChangedReplay"
         if let earlier, isNewProgram {
+            let wasUnchecked = ReleaseOutline.hasDeferredChecks(earlier)
+            let other = wasUnchecked ? "an earlier one" : "the last one"
+            let state =
+                wasUnchecked
+                ? "The last start could not examine all types, and may have run this program already"
+                : "Nothing was changed, so that one still starts"
             try judge(
-                outline.objections(to: earlier) ?? [],
-                "this program does not fit the last one on \(settings.directory)",
-                remedy: "Nothing was changed, so that one still starts. \(remedy), or remove the file `release`")
+                outline.objections(to: earlier) ?? [], "this program does not fit \(other) on \(settings.directory)",
+                remedy: "\(state). \(remedy), or remove the file `release`")
         }
-        for (host, other) in hosts.sorted(by: { $0.key < $1.key }) where other != encoded {
+        for (host, other) in hosts.sorted(by: { $0.key < $1.key }) where !outline.isSame(as: other) {
             try judge(
                 outline.objections(to: other) ?? [], "this program does not fit that of host \(host)", remedy: remedy)
         }

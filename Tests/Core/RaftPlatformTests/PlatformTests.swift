@@ -107,7 +107,10 @@ struct PlatformTests {
         var build = [UInt8](repeating: 0, count: 8)
         #expect(raft_build_id(CommandLine.arguments[0], &build, 8))
         #expect(build.contains { $0 != 0 })
+        let code = raft_code_id()
+        #expect((code != 0) == (String(cString: raft_platform()) == "linux"))
         #expect(raft_open_library("z", 1) != nil && raft_open_library("z", 99) == nil)
+        #expect(raft_code_id() == code, "a library without Swift code does not count")
     }
 
     @Test("A stopped child is recognized, also twice")

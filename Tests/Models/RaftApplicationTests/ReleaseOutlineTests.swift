@@ -232,9 +232,13 @@ struct ReleaseOutlineTests {
         #expect(outline(WithNote.self).objections(to: earlier) == [])
         #expect(outline(Strict.self).objections(to: earlier)?.count == 1)
         _ = try CodedValue.message(ReleasedRecord.self, from: outline(Strict.self).encoded, isStrict: false)
+        let identified = ReleaseOutline(
+            machine: Limited.self, initial: nil, version: 0, build: "", start: .init(code: .max))
+        _ = try CodedValue.message(ReleasedRecord.self, from: identified.encoded, isStrict: false)
 
         func obstacles(_ parts: String, _ type: Any.Type) throws -> [String] {
-            try releasedShape(parts).obstacles(for: type, mayBeEarlier: false)
+            let shape = try releasedShape(parts)
+            return DecoderProbe.examine { shape.obstacles(for: type, mayBeEarlier: false, $0) }
         }
         #expect(try obstacles(#""price": 1, "note": 2"#, New.Priced.self).count == 2)
         #expect(try obstacles(#""price": 1, "note": 2"#, New.Short.self) == ["note is renamed or removed"])

@@ -156,7 +156,7 @@ struct StoredShapeTests {
         return fits
     }
 
-    /// This forks more than a thousand times. In the large process of all tests, each fork would stop every other test.
+    /// This forks hundreds of times. In the large process of all tests, each fork would stop every other test.
     @Test("For pairs of types, the verdict agrees with really decoding each other's bytes")
     func pairs() async {
         await #expect(processExitsWith: .success) { try StoredShapeTests().checkPairs() }

@@ -1,4 +1,5 @@
 import Foundation
+import RaftPlatform
 import RaftRuntime
 import TestSupport
 import Testing
@@ -11,6 +12,15 @@ private struct Sum: StateMachine, Codable {
         total += add.amount
         return total
     }
+}
+
+private struct Guarded: StateMachine, Codable {
+    struct Nested: Codable {
+        init(from decoder: any Decoder) { precondition(!decoder.codingPath.isEmpty) }
+    }
+    var nested: [Nested] = []
+
+    func apply(_ add: Sum.Add, at id: LogID) -> Int { 0 }
 }
 
 /// Each test has a process of its own.
@@ -68,6 +78,16 @@ struct GuestTests {
             #expect(GuestTests.processState == before)
             try await GuestTests.node(changesProcess: true) { _ in }
             #expect(GuestTests.processState != before)
+        }
+    }
+
+    @Test("A start that cannot examine a type says so, and a restart relies on its record")
+    func uncheckedType() async {
+        await #expect(processExitsWith: .success) {
+            let lab = try RuntimeLab()
+            for _ in 1...2 { try await lab.run(with: Guarded()) { _ in } }
+            let warnings = lab.warnings.withLock { $0.filter { $0.contains("init(from:) of Nested traps") } }
+            #expect(warnings.count == (String(cString: raft_platform()) == "linux" ? 1 : 2))
         }
     }
 

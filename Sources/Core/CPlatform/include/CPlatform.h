@@ -144,6 +144,11 @@ int64_t raft_socket_idle(int file);
 char *raft_program_path(const char *name);
 /// Copies the first bytes, at most 8, of the linker's hash of this program. False if there is none.
 bool raft_build_id(const char *name, uint8_t *bytes, size_t count);
+/// Combines the linker's hashes of this program and of all loaded libraries with Swift code. Returns 0 if one has no hash,
+/// or the system does not tell.
+uint64_t raft_code_id(void);
+/// The position of an address in the program or library that contains it, which is the same at each start; 0 if there is none.
+uintptr_t raft_code_offset(uintptr_t address);
 /// Opens a shared library for dlsym: "z" and 1 mean libz.so.1 or libz.1.dylib. Null if it is not installed.
 void *raft_open_library(const char *name, int version);
 /// Makes the standard output write each line at once.
@@ -191,11 +196,12 @@ void raft_trap_listen(void (*mark)(raft_trap *), void (*report)(const raft_trap 
 /// Gives this thread a stack for the handler, unless it has one. Call it after `raft_trap_listen`.
 void raft_trap_prepare_thread(void);
 
-/// Calls `body` in a copy of this process that has only the calling thread, and waits for it. Returns the number of bytes in
-/// `result`: 0 after a crash, and -1 if there is no copy or its time is up.
+/// Calls `body` in a copy of this process that has only the calling thread, and waits for it. After a crash, the copy calls
+/// `body` again. It ends when a call returns, or after `seconds` without a report. Returns the number of reported bytes in
+/// `result`, or a negated error number if there is no copy.
 long raft_copy_run(void *result, size_t capacity, unsigned seconds, void *argument, void (*body)(void *));
-/// Ends such a copy with a result.
-__attribute__((noreturn)) void raft_copy_finish(const void *bytes, size_t count);
+/// Appends to the result of such a copy. Ends the copy if the bytes do not fit.
+void raft_copy_report(const void *bytes, size_t count);
 
 /// Runs a program as a child, passes SIGTERM, SIGINT, SIGHUP, SIGUSR1 and SIGUSR2 on, and starts it again a second after a
 /// signal has ended it. Exits when the child exits, with its code. Returns only if the child cannot be started at all.

@@ -11,8 +11,8 @@ struct EnumCase: Equatable {
     static func all<Key: CodingKey>(ofKeys _: Key.Type) -> [EnumCase]? { all(of: Key.self) { $0.stringValue } }
 
     /// Nil unless the type is such an enum, and is decoded from its raw value.
-    static func all<Value: RawRepresentable>(ofRawValues _: Value.Type) -> [EnumCase]? {
-        guard DecoderProbe.firstRequest(of: Value.self) == .value(Value.RawValue.self) else { return nil }
+    static func all<Value: RawRepresentable>(ofRawValues _: Value.Type, _ probe: DecoderProbe) -> [EnumCase]? {
+        guard probe.firstRequest(of: Value.self) == .value(Value.RawValue.self) else { return nil }
         return all(of: Value.self) { "\($0.rawValue)" }
     }
 

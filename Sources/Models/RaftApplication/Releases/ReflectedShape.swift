@@ -17,14 +17,15 @@ struct ReflectedShape: Codable, Equatable, Sendable {
     /// Why a later type cannot read all that was written with this shape.
     ///
     /// - Parameter mayBeEarlier: whether the type may be that of an earlier release, which lacks what this shape has gained.
-    func obstacles(for type: Any.Type, mayBeEarlier: Bool) -> [String] {
-        var comparison = Comparison(nodes: nodes, mayBeEarlier: mayBeEarlier)
+    func obstacles(for type: Any.Type, mayBeEarlier: Bool, _ probe: DecoderProbe) -> [String] {
+        var comparison = Comparison(nodes: nodes, mayBeEarlier: mayBeEarlier, probe: probe)
         return comparison.obstacles(0, Subject(type: type), at: "", depth: 0)
     }
 
     private struct Comparison {
         let nodes: [Node]
         let mayBeEarlier: Bool
+        let probe: DecoderProbe
         var seen: [Int: Set<Subject>] = [:]
 
         private func form(at position: Int) -> StoredShape.Form {
@@ -50,7 +51,7 @@ struct ReflectedShape: Codable, Equatable, Sendable {
         private mutating func obstacles(among old: [String: Int], _ new: Subject, at path: String, depth: Int)
             -> [String]
         {
-            guard let keys = new.keys else { return [] }
+            guard let keys = new.keys(probe) else { return [] }
             let prefix = path.isEmpty ? "" : path + "."
             let parts = new.parts
             let removed = old.filter { name, _ in
@@ -114,9 +115,9 @@ private struct Subject: Hashable {
     }
 
     /// Nil if it is not stored by keys that can be listed.
-    var keys: [EnumCase]? {
+    func keys(_ probe: DecoderProbe) -> [EnumCase]? {
         if isPayload { return parts.keys.sorted().map { EnumCase(name: $0, stored: $0) } }
-        guard case .keys(let keys) = DecoderProbe.firstRequest(of: type) else { return nil }
+        guard case .keys(let keys) = probe.firstRequest(of: type) else { return nil }
         return keys.cases
     }
 }

@@ -9,7 +9,7 @@ package struct ReleaseOutline: @unchecked Sendable {
     struct Record: Codable, Equatable {
         var version: UInt32
         var build: String
-        /// Only 0.5.0 fills this field. It is still written, because 0.5.0 cannot read a record without it.
+        /// These come from 0.5.0, and stay while a probe fails. 0.5.0 cannot read a record without the field.
         var shapes: [String: ReflectedShape] = [:]
         /// Nil in a record of 0.5.0.
         var storedShapes: [String: StoredShape]? = [:]
@@ -21,6 +21,28 @@ package struct ReleaseOutline: @unchecked Sendable {
         var flaws: [String: String] = [:]
         /// For each message that an earlier version has lacked, the version after that one. Nil if there is none.
         var firstVersions: [String: UInt32]?
+        /// Nil if the code cannot be identified, or another start might learn more about the types.
+        var origin: ShapeOrigin?
+        /// What earlier releases have recorded for the subjects whose probes have failed, oldest first. Nil if there is nothing.
+        var keptShapes: [String: [KeptShape]]?
+    }
+
+    struct KeptShape: Codable, Equatable {
+        var version: UInt32
+        var shape: StoredShape
+    }
+
+    /// What a start on a data directory knows before it looks at any type.
+    package struct Start {
+        /// Identifies the program with its shared libraries; nil if that is not possible.
+        let code: UInt64?
+        /// The outline of the last start.
+        let earlier: [UInt8]?
+
+        package init(code: UInt64? = nil, earlier: [UInt8]? = nil) {
+            self.code = code
+            self.earlier = earlier
+        }
     }
 
     /// A reason against a start.
@@ -33,22 +55,33 @@ package struct ReleaseOutline: @unchecked Sendable {
     /// If false, no decoder is examined, so the types of the program stay unchecked.
     @TaskLocal package static var mayFork = true
     private static let maximumStateBytes = 64 << 10
+    private static let maximumKeptShapeCount = 8
 
+    /// Why some types are unchecked, without repetitions.
+    package private(set) var probeFailures: [String] = []
     private var record: Record
+    private let code: UInt64?
     private var types: [String: any Codable.Type] = [:]
     private var messages: [String] = []
     /// Whether the library makes the initial states, and restores them from snapshots at any time.
     private var isOfActors = false
 
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    package init<Machine: StateMachine>(machine _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
+    package init<Machine: StateMachine>(
+        machine _: Machine.Type, initial: Machine?, version: UInt32, build: String, start: Start = Start()
+    ) {
         record = Record(version: version, build: build)
+        code = start.code
         add(machine: initial, migrations: [])
+        addShapes(after: start.earlier.flatMap(Self.record))
     }
 
     /// The same for an application, or for the actors that it holds.
-    package init<Machine: Application>(application _: Machine.Type, initial: Machine?, version: UInt32, build: String) {
+    package init<Machine: Application>(
+        application _: Machine.Type, initial: Machine?, version: UInt32, build: String, start: Start = Start()
+    ) {
         record = Record(version: version, build: build)
+        code = start.code
         if let hooks = Machine.actorHooks {
             for kind in hooks.kinds() { add(actor: kind) }
         } else {
@@ -56,9 +89,20 @@ package struct ReleaseOutline: @unchecked Sendable {
             add(Machine.Timer.self, as: "the timer")
             add(Machine.Effect.self, as: "the effect")
         }
+        addShapes(after: start.earlier.flatMap(Self.record))
     }
 
     package var encoded: [UInt8] { (try? CodedValue.message(record)) ?? [] }
+
+    /// Whether the other outline says the same. An update of a shared library alone makes no new program.
+    package func isSame(as other: [UInt8]) -> Bool {
+        guard var other = Self.record(other) else { return false }
+        other.origin = record.origin
+        return other == record
+    }
+
+    /// Whether that start has left the comparison of some types to a later one.
+    package static func hasDeferredChecks(_ outline: [UInt8]) -> Bool { record(outline)?.hasDeferredChecks ?? false }
 
     // MARK: Describing
 
@@ -105,7 +149,6 @@ package struct ReleaseOutline: @unchecked Sendable {
     private mutating func add(_ type: Any.Type, as subject: String) {
         guard let coded = type as? any Codable.Type, type != Never.self else { return }
         types[subject] = coded
-        record.storedShapes?[subject] = ShapeBuilder.shape(of: type)
     }
 
     private mutating func add(_ migrations: [StateMigration<some Any>], as subject: String) {
@@ -128,6 +171,42 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
         if stages.allSatisfy({ $0.count <= Self.maximumStateBytes }) { record.initialStates[subject] = stages }
         return nil
+    }
+
+    // MARK: Shapes
+
+    private mutating func addShapes(after earlier: Record?) {
+        record.origin = code.map { ShapeOrigin(code: $0, types: types) }
+        if let earlier, let origin = record.origin, origin == earlier.origin {
+            record.storedShapes = earlier.storedShapes
+            record.keptShapes = earlier.keptShapes
+            return
+        }
+        let subjects = types.sorted { $0.key < $1.key }
+        let findings = DecoderProbe.examine { probe in
+            subjects.map { subject, type in (subject, ShapeBuilder.shape(of: type, probe), probe.takeFailures()) }
+        }
+        for (subject, shape, failures) in findings {
+            record.storedShapes?[subject] = shape
+            for failure in failures where !probeFailures.contains(failure.text) { probeFailures.append(failure.text) }
+            let mayLearnMore = failures.contains { !$0.isLasting }
+            if mayLearnMore { record.origin = nil }
+            guard let earlier, !failures.isEmpty else { continue }
+            keepShapes(of: subject, from: earlier, beside: shape)
+            if mayLearnMore, earlier.version <= record.version { record.shapes[subject] = earlier.shapes[subject] }
+        }
+    }
+
+    /// Leaves out a shape that this program is known not to fit. If it starts all the same, that change is intended.
+    private mutating func keepShapes(of subject: String, from earlier: Record, beside own: StoredShape) {
+        var kept: [KeptShape] = []
+        for candidate in earlier.allShapes(of: subject) where candidate.shape != own && !kept.contains(candidate) {
+            if obstacles(from: candidate, to: own).isEmpty { kept.append(candidate) }
+        }
+        guard !kept.isEmpty else { return }
+        // The oldest may be the only complete one.
+        if kept.count > Self.maximumKeptShapeCount { kept.remove(at: 1) }
+        record.keptShapes = (record.keptShapes ?? [:]).merging([subject: kept]) { $1 }
     }
 
     // MARK: New messages
@@ -172,9 +251,11 @@ package struct ReleaseOutline: @unchecked Sendable {
         guard let other = Self.record(other) else { return nil }
         // A program's own initial state may depend on its arguments, and it must always be able to start again.
         let isSame = other.version == record.version && other.build == record.build && !isOfActors
-        guard other.version <= record.version, !isSame else { return [] }
+        // The build does not cover shared libraries, and the last start may have failed to examine a type.
+        let hasSameShapes = isSame && code != nil && other.origin?.code == code
+        guard other.version <= record.version, !hasSameShapes else { return [] }
         var found: [Objection] = []
-        for (subject, earlier) in other.migrations.sorted(by: { $0.key < $1.key }) {
+        for (subject, earlier) in other.migrations.sorted(by: { $0.key < $1.key }) where !isSame {
             guard let own = record.migrations[subject]?.filter({ $0 <= other.version }) else { continue }
             if let version = Set(own).symmetricDifference(earlier.filter { $0 <= other.version }).min() {
                 let fault = own.contains(version) ? "is new, and needs a version above \(other.version)" : "is missing"
@@ -183,8 +264,11 @@ package struct ReleaseOutline: @unchecked Sendable {
                 found.append(Objection(text: text))
             }
         }
-        for subject in types.keys.sorted() {
-            found += changesOfShape(of: subject, since: other).map {
+        let changes = DecoderProbe.examine { probe in
+            types.keys.sorted().map { ($0, changesOfShape(of: $0, since: other, probe)) }
+        }
+        for (subject, texts) in changes {
+            found += texts.map {
                 // A state machine whose snapshots are unreadable may still start from its whole log.
                 Objection(text: "in \(subject), \($0)", isDecisive: subject != Self.machine)
             }
@@ -207,13 +291,19 @@ package struct ReleaseOutline: @unchecked Sendable {
             isDecisive: false)
     }
 
-    private func changesOfShape(of subject: String, since other: Record) -> [String] {
+    private func changesOfShape(of subject: String, since other: Record, _ probe: DecoderProbe) -> [String] {
         guard let type = types[subject], let own = record.storedShapes?[subject] else { return [] }
-        let mayBeEarlier = other.version == record.version
-        if let earlier = other.storedShapes?[subject] {
-            return ShapeComparison.obstacles(from: earlier, to: own, mayBeEarlier: mayBeEarlier)
+        var found =
+            other.shapes[subject]?.obstacles(for: type, mayBeEarlier: other.version == record.version, probe) ?? []
+        for earlier in other.allShapes(of: subject) {
+            found += obstacles(from: earlier, to: own).filter { [found] in !found.contains($0) }
         }
-        return other.shapes[subject]?.obstacles(for: type, mayBeEarlier: mayBeEarlier) ?? []
+        return found
+    }
+
+    private func obstacles(from earlier: KeptShape, to own: StoredShape) -> [String] {
+        guard earlier.version <= record.version else { return [] }
+        return ShapeComparison.obstacles(from: earlier.shape, to: own, mayBeEarlier: earlier.version == record.version)
     }
 
     private func changeOfInitialState(of subject: String, since other: Record, stageCount: Int) -> String? {
@@ -244,6 +334,19 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     private static func record(_ bytes: [UInt8]) -> Record? {
         try? CodedValue.message(Record.self, from: bytes, isStrict: false)
+    }
+}
+
+extension ReleaseOutline.Record {
+    /// Oldest first.
+    fileprivate func allShapes(of subject: String) -> [ReleaseOutline.KeptShape] {
+        let kept = keptShapes?[subject] ?? []
+        guard let own = storedShapes?[subject] else { return kept }
+        return kept + [ReleaseOutline.KeptShape(version: version, shape: own)]
+    }
+
+    fileprivate var hasDeferredChecks: Bool {
+        origin == nil && (keptShapes != nil || storedShapes != nil && !shapes.isEmpty)
     }
 }
 

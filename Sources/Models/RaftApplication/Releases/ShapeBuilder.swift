@@ -11,12 +11,13 @@ struct ShapeBuilder {
     private static let maximumNodeCount = 2000
     private static let maximumDepth = 40
 
+    private let probe: DecoderProbe
     private var shape = StoredShape()
     private var positions: [ObjectIdentifier: Int] = [:]
     private var depth = 0
 
-    static func shape(of type: Any.Type) -> StoredShape {
-        var builder = ShapeBuilder()
+    static func shape(of type: Any.Type, _ probe: DecoderProbe) -> StoredShape {
+        var builder = ShapeBuilder(probe: probe)
         _ = builder.position(of: type)
         return builder.shape
     }
@@ -49,10 +50,13 @@ struct ShapeBuilder {
             node.parts[StoredShape.keys] = key
             return node
         }
-        let request = DecoderProbe.firstRequest(of: type)
+        let request = probe.firstRequest(of: type)
         if Self.isOfLibrary(type), request != .unknown { return node(forLibraryType: type, request) }
         if TypeField.Kind(of: type) == .enumeration { return node(forEnum: type, request) }
-        if let wrapped = Self.wrappedType(of: type, request) { return node(for: wrapped) }
+        if let wrapped = Self.wrappedType(of: type, request) {
+            if probe.firstRequest(of: wrapped) == request { return node(for: wrapped) }
+            if probe.hasMissed(wrapped) { return Node(form: .unknown) }
+        }
         switch request {
         case .nothing: return Node(form: .properties)
         case .keys(let keys):
@@ -98,16 +102,11 @@ struct ShapeBuilder {
         return Node(form: .list, parts: ["[]": position(of: element(of: sequence))])
     }
 
-    /// The type of the property to which a wrapper passes its decoder; nil for other types.
+    /// The type of the property to which the type may pass its decoder; nil if it is no wrapper.
     private static func wrappedType(of type: Any.Type, _ request: FirstRequest) -> Any.Type? {
         let properties = TypeField.all(of: type)
         let wrapped = properties.count == 1 ? properties.first : properties.first { $0.name == "wrappedValue" }
-        guard let wrapped, request != .nothing, request != .unknown,
-            DecoderProbe.firstRequest(of: wrapped.type) == request
-        else {
-            return nil
-        }
-        return wrapped.type
+        return request == .nothing || request == .unknown ? nil : wrapped?.type
     }
 
     private mutating func node(forProperties properties: [(name: String, type: Any.Type)], _ keys: FirstRequest.Keys)
@@ -129,7 +128,7 @@ struct ShapeBuilder {
 
     private mutating func node(forEnum type: Any.Type, _ request: FirstRequest) -> Node {
         if case .value(let raw) = request, let type = type as? any RawRepresentable.Type,
-            let values = EnumCase.all(ofRawValues: type)
+            let values = EnumCase.all(ofRawValues: type, probe)
         {
             var node = Node(form: .rawValues, parts: ["": position(of: raw)])
             for value in values { node.fields[value.stored] = StoredShape.Field(name: value.name) }
@@ -154,7 +153,7 @@ struct ShapeBuilder {
         var cases = Node(form: .cases)
         for key in keys {
             guard let payload = payloads[key.name],
-                case .keys(let inner) = DecoderProbe.firstRequest(of: type, inCase: key.stored)
+                case .keys(let inner) = probe.firstRequest(of: type, inCase: key.stored)
             else { return nil }
             let values = node(forProperties: Self.values(inPayload: payload), inner)
             cases.fields[key.stored] = StoredShape.Field(name: key.name, node: append(values))

@@ -14,7 +14,8 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
     /// What the releases of the program must agree on.
     ///
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    static func outline(initial: Replicated?, version: UInt32, build: String) -> ReleaseOutline
+    static func outline(initial: Replicated?, version: UInt32, build: String, start: ReleaseOutline.Start)
+        -> ReleaseOutline
 
     var raft: RaftNode<Replicated> { get }
     var state: ReplicatedState<Served> { get }
@@ -55,8 +56,10 @@ extension RaftNode: ServingNode {
         makeNode: (Configuration) throws(RaftError) -> RaftNode<Machine>
     ) throws(RaftError) -> RaftNode { try makeNode(configuration) }
 
-    package static func outline(initial: Machine?, version: UInt32, build: String) -> ReleaseOutline {
-        ReleaseOutline(machine: Machine.self, initial: initial, version: version, build: build)
+    package static func outline(initial: Machine?, version: UInt32, build: String, start: ReleaseOutline.Start)
+        -> ReleaseOutline
+    {
+        ReleaseOutline(machine: Machine.self, initial: initial, version: version, build: build, start: start)
     }
 
     package var raft: RaftNode<Machine> { self }
@@ -93,9 +96,11 @@ extension ApplicationNode: ServingNode {
             logger: logger, makeNode: makeNode)
     }
 
-    package static func outline(initial: HostedApplication<Machine>?, version: UInt32, build: String) -> ReleaseOutline
-    {
-        ReleaseOutline(application: Machine.self, initial: initial?.application, version: version, build: build)
+    package static func outline(
+        initial: HostedApplication<Machine>?, version: UInt32, build: String, start: ReleaseOutline.Start
+    ) -> ReleaseOutline {
+        ReleaseOutline(
+            application: Machine.self, initial: initial?.application, version: version, build: build, start: start)
     }
 
     package var problem: String? { agendaStatus?.problems.first }

@@ -7,6 +7,8 @@ package struct ProcessSystem: Sendable {
     package var fileSystem: any FileSystem = POSIXFileSystem()
     /// Tells programs of one version apart. Empty if it is not known.
     package var build = Release.build ?? ""
+    /// See ``Release/code``.
+    package var code = Release.code
     /// The time since 1970.
     package var wallClock: @Sendable () -> Duration = { .nanoseconds(UTC.nanoseconds) }
     package var randomNumber: @Sendable () -> UInt64 = { .random(in: .min ... .max) }

@@ -13,4 +13,10 @@ package enum Release {
         guard raft_build_id(CommandLine.arguments.first ?? "", &bytes, bytes.count) else { return nil }
         return bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
+
+    /// Unlike ``build``, this also changes with the shared libraries that have Swift code. Nil if a hash is missing.
+    static var code: UInt64? {
+        let id = raft_code_id()
+        return id == 0 ? nil : id
+    }
 }

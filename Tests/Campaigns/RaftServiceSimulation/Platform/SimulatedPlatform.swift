@@ -32,6 +32,7 @@ final class SimulatedPlatform: HostPlatform, @unchecked Sendable {
         var system = ProcessSystem()
         system.fileSystem = host.machine.fileSystem
         system.build = "\(host.build)"
+        system.code = nil
         system.wallClock = { [tasks] in .seconds(1_893_456_000) + tasks.now }
         system.randomNumber = tasks.randomNumber
         system.residentBytes = { [unowned host] in host.memory.rawValue << 20 }
