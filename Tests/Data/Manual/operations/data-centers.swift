@@ -11,5 +11,5 @@ func administer(admin: AdminClient) async throws {
 }
 
 func write(node: RaftNode<Votes>) async throws {
-    // block: _ = try await node.propose
+    // block: try await node.write
 }

@@ -1,4 +1,4 @@
-func trace<Machine>(node: RaftNode<Machine>, command: Machine.Command) async throws {
+func trace<Machine>(node: RaftNode<Machine>, command: Machine.Command) async throws where Machine.Output: Codable {
     // block: let tracer
 }
 
