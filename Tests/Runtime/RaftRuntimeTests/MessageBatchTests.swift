@@ -89,7 +89,9 @@ struct MessageBatchTests {
             members: [1: address], options: options, logger: lab.logger
         ) { node in
             try await eventually("a leader", limit: Self.patience) { (try? await node.raft.barrier()) != nil }
-            try await eventually("the version of actors", limit: Self.patience) { node.status.clusterVersion == .ofActors }
+            try await eventually("the version of actors", limit: Self.patience) {
+                node.status.clusterVersion == .ofActors
+            }
             var settings = ClusterClient<ActorGroup<Inboxes>>.Options()
             settings.timeout = Self.patience
             try await withClusterClient(

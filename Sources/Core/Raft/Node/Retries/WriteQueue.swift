@@ -21,9 +21,13 @@ struct WriteQueue {
     private var refused: [QueuedWrite] = []
     private var openCount = 0
     private var openBytes = 0
+    /// The size of the largest recent replies.
+    private var replySize = 0
     private var isRegistering = false
     private var random: RandomSource
 
+    /// The cluster keeps the replies of open commands, and ends sessions that keep too much.
+    static let maximumReplyBytes = 32 << 20
     private let maximumCount: Int
     private let maximumBytes: Int
     private let maximumSessions: Int
@@ -59,8 +63,7 @@ struct WriteQueue {
         var registers = false
         while let write = waiting.first {
             if !write.isSettled {
-                let fits = openCount == 0 || openBytes + Self.size(of: write) <= maximumBytes
-                guard openCount < maximumCount, fits else { break }
+                guard hasRoom(for: write) else { break }
                 write.command.session = inSessions ? sessions.next() : nil
                 if inSessions, write.command.session == nil {
                     registers = !isRegistering && sessions.sessions.count < maximumSessions
@@ -75,6 +78,12 @@ struct WriteQueue {
         if registers { isRegistering = true }
         for write in ready { write.isUnderWay = true }
         return (ready, registers)
+    }
+
+    private func hasRoom(for write: QueuedWrite) -> Bool {
+        openCount == 0
+            || openCount < maximumCount && openBytes + Self.size(of: write) <= maximumBytes
+                && (openCount + 1) * replySize <= Self.maximumReplyBytes
     }
 
     /// Gives no more commands to sessions that the cluster may end soon. If the first attempt at such a command were lost,
@@ -111,6 +120,7 @@ struct WriteQueue {
     // MARK: Answers
 
     mutating func noteSuccess(of write: QueuedWrite, replyBytes: Int, now: Instant) {
+        replySize = max(replyBytes, replySize - replySize / 16)
         if let request = write.command.session, let use = uses[request.session] {
             let earlier = request.lowestUnanswered == request.sequence ? 0 : use.replyBytes
             uses[request.session] = SessionUse(answeredAt: now, replyBytes: earlier &+ replyBytes)

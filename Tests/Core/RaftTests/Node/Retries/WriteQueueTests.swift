@@ -66,6 +66,15 @@ struct WriteQueueTests {
         #expect(large.takeReady(inSessions: true, now: .zero).writes.first === writes[1])
     }
 
+    @Test("After large replies, fewer commands are open")
+    func largeReplies() {
+        var (queue, _) = queue(of: 200)
+        for write in queue.takeReady(inSessions: true, now: .zero).writes {
+            queue.noteSuccess(of: write, replyBytes: WriteQueue.maximumReplyBytes / 10, now: .zero)
+        }
+        #expect(queue.takeReady(inSessions: true, now: .zero).writes.count == 10)
+    }
+
     @Test("A command whose outcome is unknown is sent again with its number, and its caller's error says so")
     func sameNumber() {
         var (queue, writes) = queue(of: 1)
