@@ -179,6 +179,25 @@ struct RaftNodeWriteTests {
         await members.stop()
     }
 
+    @Test("The first write of a new cluster waits until the leader has recorded the program's version")
+    func firstVersion() async throws {
+        struct Versioned: StateMachine {
+            struct Command: ReplicatedCommand {
+                var requiredVersion: UInt32 { 2 }
+                init() {}
+                init(decoding bytes: ArraySlice<UInt8>) {}
+                func encode(into bytes: inout [UInt8]) {}
+            }
+            func apply(_ command: Command, at id: LogID) -> Int { 1 }
+        }
+        let members = try await Members(Versioned.init) { settings in
+            settings.applicationVersion = 2
+            settings.electionTimeout = .seconds(1)...(.seconds(20))
+        }
+        #expect(try await members.nodes[0].write(.init(), timeout: Self.patience) == 1)
+        await members.stop()
+    }
+
     @Test("A read waits during a handover, at every member")
     func readsInHandover() async throws {
         // On a busy computer a handover can take longer than the usual election timeout.

@@ -11,6 +11,8 @@ struct WriteSchedule {
     var isPosted = false
     var hasEnded = false
     var hasWarnedOfSessions = false
+    /// When a command was first refused because of its version.
+    var versionRefusedAt: Instant?
 
     /// Returns whether the caller must post a look.
     mutating func needsLook() -> Bool {
@@ -176,9 +178,14 @@ extension RaftNode {
     }
 
     private func isTemporary(_ error: RaftError) -> Bool {
-        // Until it has caught up, the node may not know the version that the cluster has reached.
-        if error.code == .unsupportedByMembers { return !gate.isOpen }
-        return RetryPolicy.isTemporary(forWrite: error)
+        guard error.code == .unsupportedByMembers else { return RetryPolicy.isTemporary(forWrite: error) }
+        // A node that has not caught up may not know the cluster's version, and a new cluster has yet to record it.
+        let now = loop.now
+        let since = writes.withLock { schedule in
+            schedule.versionRefusedAt = schedule.versionRefusedAt ?? now
+            return schedule.versionRefusedAt ?? now
+        }
+        return !gate.isOpen || now - since < handle.timing(settings).electionTimeout.upperBound
     }
 
     /// Changes the queue, and sees to it that what waits there is sent.
