@@ -161,7 +161,7 @@ extension RaftNode {
             let reason = (error as? UnencodableValue)?.reason ?? "\(error)"
             throw RaftError(
                 .corrupt,
-                "the command was applied, but its output cannot be encoded and decoded again: \(reason). Correct the coding of \(Machine.Output.self)",
+                "the command was applied, but its output cannot be encoded and decoded again: \(reason). Correct the coding of \(Machine.Output.self); if the leader runs another release of your program, a new property must be optional",
                 outcome: .unknown)
         }
     }

@@ -37,6 +37,9 @@ final class QueuedWrite: @unchecked Sendable {
             message =
                 "an attempt at the command got no answer, and its session has ended since. The command may have been applied: check the state"
         }
+        if error.code == .outcomeUnknown, command.session == nil {
+            message += ". It was not repeated: see \"Writes without a session\" in docs/reference/cluster.md"
+        }
         return error.with(message: message, outcome: isUnderWay || isInDoubt ? .unknown : .nothingHappened)
     }
 }
