@@ -12,11 +12,15 @@ final class RoutineCallers<Output: Sendable>: SimulationGuest, @unchecked Sendab
         /// The end of the last snapshot that it has begun to restore, and when its state machine is free again.
         fileprivate var restoredIndex: LogIndex = 0
         fileprivate var busyUntil = Instant.zero
+        fileprivate let startedAt: Instant
+        /// When it first knew a leader.
+        fileprivate var joinedAt: Instant?
         fileprivate(set) var openCalls: [UInt64: Call] = [:]
 
         fileprivate init(_ node: Node, _ parts: NodeParts) {
             self.node = node
             lifetime = parts.lifetime
+            startedAt = parts.loops.loop.now
             applyLoop = parts.loops.apply as? SimulatedLoop
         }
     }
@@ -91,7 +95,9 @@ final class RoutineCallers<Output: Sendable>: SimulationGuest, @unchecked Sendab
 
     /// Lets time pass before a snapshot is restored. `restore` itself cannot, because an event takes no time.
     func observe(_ id: NodeID) {
-        guard plan.restoreTime > .zero, let program = programs[id] else { return }
+        guard let program = programs[id] else { return }
+        if program.joinedAt == nil, program.node.withStatus({ $0.leader != nil }) { program.joinedAt = now }
+        guard plan.restoreTime > .zero else { return }
         let end = world.checker.snapshotEnd(of: id)
         guard end > max(program.restoredIndex, program.node.gate.lastApplied) else { return }
         program.restoredIndex = end
@@ -210,12 +216,14 @@ final class RoutineCallers<Output: Sendable>: SimulationGuest, @unchecked Sendab
     }
 
     /// Invariant C2: No routine event fails a `write` or a `query`, and no handover fails a `read`. A call that begins
-    /// after `stop()` has no effect.
+    /// after `stop()` has no effect. A node that is stopped while it restores a snapshot does not wait for its queries.
     ///
     /// Invariant C3: With crashes, a call ends in a result or at its timeout, unless its own node ends first.
     private func check(_ error: RaftError, of call: Call, at program: Program) {
         let text = "\(call.name) failed after \(now - call.began) with \(error.code), \(error.outcome): \(error)"
         if call.isAfterStop, error.code == .stopped, error.outcome == .nothingHappened { return }
+        let hasMetRestore = call.kind == .query && program.isStopping && program.busyUntil > call.began
+        if hasMetRestore, error.code == .stopped { return }
         guard plan.hasCrashes, !call.isAfterStop else { return world.fail("C2", text) }
         let hasTimedOut = error.code == .deadlineExceeded && now - call.began >= call.timeout
         if !hasTimedOut, !program.isStopping { world.fail("C3", text) }
@@ -227,7 +235,10 @@ final class RoutineCallers<Output: Sendable>: SimulationGuest, @unchecked Sendab
     /// Invariant C4: Without crashes, no call takes longer than its [bound](testing.md#routine-events).
     private func checkPause(of call: Call, at program: Program) {
         guard !plan.hasCrashes else { return }
-        let pause = now - max(call.began, program.busyUntil, excusedUntil)
+        // The leader pauses between its attempts to reach a member that was down, until that member asks for votes.
+        let mustJoinBy =
+            max(program.startedAt, program.busyUntil) + plan.profile.configuration.electionTimeout.upperBound
+        let pause = now - max(call.began, program.busyUntil, excusedUntil, min(program.joinedAt ?? now, mustJoinBy))
         longestPause = max(longestPause, pause)
         guard pause > plan.maximumPause else { return }
         world.fail("C4", "\(call.name) has taken \(pause); the bound is \(plan.maximumPause)")
