@@ -639,6 +639,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         if builder != nil { localProperties = machine.localProperties() }
         start.findings.withLock { [warnings = localProperties.warnings] in $0.warnings += warnings }
+        sessions.examine(&machine)
         let applied = machine.lastApplied
         if let applied, applied.index > start.logEnd.index {
             throw RaftError(

@@ -63,12 +63,16 @@ final class AppliedSessions<Machine: StateMachine> {
 
     // MARK: Opening
 
+    /// Publishes whether a restart would lose the sessions. Called at each start, even if the state is empty.
+    func examine(_ machine: inout Machine) {
+        let wouldBeLost = Machine.sessions == .rebuilt && !DefaultLastApplied.isUsed(by: &machine)
+        published.wouldBeLost.withLock { $0 = wouldBeLost }
+    }
+
     /// Loads the sessions that a state machine has in its own files.
     func load(from machine: inout Machine) throws(RaftError) {
         guard hasSessions else { return }
         guard Machine.sessions == .kept else {
-            let hasFiles = !DefaultLastApplied.isUsed(by: &machine)
-            published.wouldBeLost.withLock { $0 = hasFiles }
             hasLostSessions = machine.lastApplied != nil
             // With other outputs, programs of earlier releases have no sessions and need not say so.
             if hasLostSessions, Machine.Output.self is any ReplicatedOutput.Type { throw Self.lostSessions }
