@@ -35,6 +35,6 @@ struct HostVersionTests {
         try lab.pass(seconds: 60)
         outsider.context.connections.beat.version = .newest
         try lab.pass(seconds: 8)
-        #expect(nodes[0].status.clusterVersion == .ofActors)
+        #expect(nodes[0].status.clusterVersion == .newest)
     }
 }
