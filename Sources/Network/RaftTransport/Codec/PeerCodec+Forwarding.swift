@@ -98,7 +98,8 @@ extension PeerCodec {
         raft__peer__v1__forward_reply__init(&body)
         body.id = forward.id
         if let entry = forward.entry {
-            (body.entry_term, body.entry_index) = (entry.term.rawValue, entry.index.rawValue)
+            body.entry_term = entry.term.rawValue
+            body.entry_index = entry.index.rawValue
         }
         var output: [UInt8] = []
         switch forward.result {

@@ -31,9 +31,8 @@ extension RaftNode {
         let write: QueuedWrite
         do throws(RaftError) {
             write = QueuedWrite(try encodedWrite(command), deadline: loop.now + timeout.bounded, entry: entry)
-            guard timeout > .zero else {
-                throw RaftError(.deadlineExceeded, "the deadline passed before the command was proposed")
-            }
+            // Each attempt checks the version, which may rise meanwhile.
+            try check(timeout: timeout, requiredVersion: 0)
             guard openCalls.begin() else { throw stopped }
         } catch {
             completion(.failure(error))

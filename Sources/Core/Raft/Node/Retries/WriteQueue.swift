@@ -55,10 +55,7 @@ struct WriteQueue {
 
     /// Returns the commands to send now, and whether to register a session for those that stay.
     mutating func takeReady(inSessions: Bool, now: Instant) -> (writes: [QueuedWrite], registers: Bool) {
-        var ready: [QueuedWrite] = []
-        for write in exchange(&refused, with: []) {
-            if write.isSettled { close(write) } else { ready.append(write) }
-        }
+        var ready = takeRefused()
         if !waiting.isEmpty { forgetIdleSessions(now: now) }
         var registers = false
         while let write = waiting.first {
@@ -78,6 +75,15 @@ struct WriteQueue {
         if registers { isRegistering = true }
         for write in ready { write.isUnderWay = true }
         return (ready, registers)
+    }
+
+    /// Returns the refused commands whose callers still wait, and closes the others.
+    private mutating func takeRefused() -> [QueuedWrite] {
+        var awaited: [QueuedWrite] = []
+        for write in exchange(&refused, with: []) {
+            if write.isSettled { close(write) } else { awaited.append(write) }
+        }
+        return awaited
     }
 
     private func hasRoom(for write: QueuedWrite) -> Bool {
@@ -104,9 +110,7 @@ struct WriteQueue {
 
     /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
     mutating func hold(because obstacle: RaftError) {
-        for write in exchange(&refused, with: []) {
-            if write.isSettled { close(write) } else { refused.append(write) }
-        }
+        refused = takeRefused()
         waiting.removeAll(where: \.isSettled)
         for write in refused + waiting { write.lastRefusal = obstacle }
     }
