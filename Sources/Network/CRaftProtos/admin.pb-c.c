@@ -3537,7 +3537,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[43] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[44] =
 {
   {
     "id",
@@ -4055,6 +4055,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "handicaps",
+    130,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, handicaps),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -4070,6 +4082,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   32,   /* field[32] = copies */
   25,   /* field[25] = differing_members */
   18,   /* field[18] = failure_tolerance */
+  43,   /* field[43] = handicaps */
   19,   /* field[19] = has_failure_tolerance */
   42,   /* field[42] = has_program_version */
   33,   /* field[33] = holds_version */
@@ -4101,7 +4114,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[9 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[10 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -4112,7 +4125,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[9
   { 96, 39 },
   { 110, 40 },
   { 120, 41 },
-  { 0, 43 }
+  { 130, 43 },
+  { 0, 44 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4122,10 +4136,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  43,
+  44,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  9,  raft__admin__v1__status_response__number_ranges,
+  10,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -2361,7 +2361,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[27] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[29] =
 {
   {
     "term",
@@ -2604,6 +2604,30 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "write_milliseconds",
+    21,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, write_milliseconds),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "failed_links",
+    22,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, failed_links),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2689,15 +2713,16 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  22,   /* field[22] = capacity */
-  23,   /* field[23] = coded_digest_index */
+  24,   /* field[24] = capacity */
+  25,   /* field[25] = coded_digest_index */
   14,   /* field[14] = declines_leadership */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  24,   /* field[24] = digest_scope */
+  26,   /* field[26] = digest_scope */
+  21,   /* field[21] = failed_links */
   19,   /* field[19] = has_last_applied */
   13,   /* field[13] = has_missing_peers */
-  21,   /* field[21] = is_backlogged */
+  23,   /* field[23] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   15,   /* field[15] = is_trapped */
@@ -2706,26 +2731,27 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   4,   /* field[4] = mark */
   16,   /* field[16] = measured_peers */
   12,   /* field[12] = missing_peers */
-  20,   /* field[20] = needed_state */
-  26,   /* field[26] = pause_milliseconds */
+  22,   /* field[22] = needed_state */
+  28,   /* field[28] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   17,   /* field[17] = round_trip_microseconds */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  25,   /* field[25] = wall_clock */
+  27,   /* field[27] = wall_clock */
+  20,   /* field[20] = write_milliseconds */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
 {
   { 1, 0 },
-  { 40, 20 },
-  { 50, 21 },
-  { 80, 23 },
-  { 85, 25 },
-  { 175, 26 },
-  { 0, 27 }
+  { 40, 22 },
+  { 50, 23 },
+  { 80, 25 },
+  { 85, 27 },
+  { 175, 28 },
+  { 0, 29 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2735,7 +2761,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  27,
+  29,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   6,  raft__peer__v1__heartbeat_reply__number_ranges,

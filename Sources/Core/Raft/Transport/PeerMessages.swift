@@ -249,8 +249,12 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var missingPeers: [NodeID]?
     /// The sender's round trips. They accompany ``missingPeers`` from 0.7.0 on.
     package var roundTrips = QuorumDistances.Report()
-    /// Whether the sender's disk is slow, or its entries were not stored when it last led.
+    /// Whether the sender is on probation; see ``Probations``. Before 0.8.0, also whether its disk is slow.
     package var declinesLeadership = false
+    /// During a probation: how many of the sender's links to voters flapped while it led.
+    package var failedLinkCount: UInt8 = 0
+    /// How long the sender's disk takes for a write; 0 before 0.8.0.
+    package var writeMilliseconds: UInt16 = 0
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
     package var wallClock: Int64 = 0
     /// Set if the sender's state is outvoted: it asks for a snapshot that includes this entry.

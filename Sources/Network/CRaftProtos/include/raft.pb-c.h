@@ -476,7 +476,7 @@ struct  Raft__Peer__V1__HeartbeatReply
   uint64_t *missing_peers;
   protobuf_c_boolean has_missing_peers;
   /*
-   * Whether the node's disk is slow, or its entries were not stored when it last led.
+   * Whether the node is on probation, because it has lost the leadership through a fault. Before 0.8.0, also whether its disk is slow.
    */
   protobuf_c_boolean declines_leadership;
   /*
@@ -492,10 +492,18 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   uint64_t last_applied;
   protobuf_c_boolean has_last_applied;
+  /*
+   * How long the node's disk takes for a write to its log; 0 before 0.8.0.
+   */
+  uint32_t write_milliseconds;
+  /*
+   * During a probation: how many of the node's links to voters failed again and again while it led.
+   */
+  uint32_t failed_links;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

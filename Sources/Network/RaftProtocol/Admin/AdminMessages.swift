@@ -34,6 +34,8 @@ extension MemberStatus: MappedMessage {
         field(&configuration.term, &message.configuration_term)
         field(&configuration.index, &message.configuration_index)
         repairs = field.value(repairs.joined(separator: "\n"), &message.repairs).split(separator: "\n").map(String.init)
+        let lines = field.value(handicaps.joined(separator: "\n"), &message.handicaps)
+        handicaps = lines.split(separator: "\n").map(String.init)
         field(&isJoint, &message.is_joint)
         field(&isRemoved, &message.is_removed)
         let tolerance = field.clamped(failureTolerance ?? 0, &message.failure_tolerance)

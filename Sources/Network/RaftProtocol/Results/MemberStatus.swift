@@ -168,6 +168,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var copies: CopyStatus?
     /// What the leader does about standbys and members that rejoin, or why it waits. Set only by a leader.
     public var repairs: [String] = []
+    /// See ``NodeStatus/handicaps``.
+    package var handicaps: [String] = []
     /// The leadership transfer in progress; nil if there is none. Set only by a leader.
     public var transfer: Transfer?
     /// The members whose state differs from that of most others, although they have applied the same entries. Set only

@@ -50,6 +50,8 @@ extension PeerCodec {
             body.mark = heartbeat.mark
             body.wall_clock = heartbeat.wallClock
             body.pause_milliseconds = UInt32(heartbeat.pauseMilliseconds)
+            body.write_milliseconds = UInt32(heartbeat.writeMilliseconds)
+            body.failed_links = UInt32(heartbeat.failedLinkCount)
             body.is_full = heartbeat.isFull ? 1 : 0
             body.is_trapped = heartbeat.isTrapped ? 1 : 0
             if let digest = heartbeat.digest, digest.scope != 0 {
@@ -205,6 +207,8 @@ extension PeerCodec {
                 }
                 reply.isWitness = body.is_witness != 0
                 reply.pauseMilliseconds = UInt16(clamping: body.pause_milliseconds)
+                reply.writeMilliseconds = UInt16(clamping: body.write_milliseconds)
+                reply.failedLinkCount = UInt8(clamping: body.failed_links)
                 reply.wallClock = body.wall_clock
                 if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
                 if body.has_last_applied != 0 { reply.lastApplied = LogIndex(body.last_applied) }
