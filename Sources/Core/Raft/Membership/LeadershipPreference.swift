@@ -9,15 +9,6 @@ public enum LeadershipPreference: UInt8, Sendable, Hashable, CaseIterable {
     /// timeouts, and transfers leadership as soon as another voter has caught up.
     case never = 2
 
-    /// A member with a higher rank should lead rather than one with a lower rank.
-    var rank: Int {
-        switch self {
-        case .never: 0
-        case .ordinary: 1
-        case .preferred: 2
-        }
-    }
-
     /// The preferences that the description of a configuration mentions.
     static let nonDefault: [LeadershipPreference] = [.preferred, .never]
 

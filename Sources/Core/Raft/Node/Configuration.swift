@@ -119,6 +119,11 @@ public struct Configuration: Sendable {
     /// A leader that is far from a quorum waits as long before it transfers leadership to a near member. A leader whose
     /// preference is ``LeadershipPreference/never`` does not wait. The time must be above zero.
     public var preferenceInterval: Duration = .seconds(5)
+    /// While this node leads, it transfers leadership to another zone once two thirds of the writes have come from there for
+    /// this long. From 10 seconds to a day; nil for never. Give it to every member. A preferred zone or member has precedence.
+    public var followsWritesAfter: Duration?
+    /// Clients report their writes about once a second, so shorter periods would be decided by chance.
+    package static let followingPeriods = Duration.seconds(10)...Duration.seconds(86_400)
     /// Whether learners are promoted to voters automatically if the request to add them does not say. It applies to
     /// learners that this node adds as leader.
     public var promotesLearners = false
@@ -297,6 +302,9 @@ public struct Configuration: Sendable {
         for (name, value) in [("steadyInterval", steadyInterval), ("preferenceInterval", preferenceInterval)]
         where value <= .zero {
             throw refuse("\(name) is \(value); it must be above zero")
+        }
+        if let period = followsWritesAfter, !Self.followingPeriods.contains(period) {
+            throw refuse("followsWritesAfter is \(period); it must be 10 seconds to a day")
         }
         guard scrubInterval >= .milliseconds(100) else {
             throw refuse("scrubInterval is \(scrubInterval); it must be at least 100 ms")

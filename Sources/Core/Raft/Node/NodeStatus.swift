@@ -66,6 +66,9 @@ public struct NodeStatus: Sendable {
     /// On a leader: what it does about standbys and members that rejoin, or why it waits. Sentences for people, at most two
     /// heartbeat intervals old.
     public var repairs: [String] = []
+    /// On a leader: the slow disks, flapping links and probations that count against members in ``LeaderRanking``, as
+    /// sentences for people.
+    package var handicaps: [String] = []
     /// On a leader: the tokens of the members that may give up their damaged data.
     var takenBack: [UInt64] = []
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
@@ -140,6 +143,7 @@ public struct NodeStatus: Sendable {
     mutating func endLeadership() {
         if !peers.isEmpty { peers = [] }
         if !repairs.isEmpty { (repairs, takenBack) = ([], []) }
+        if !handicaps.isEmpty { handicaps = [] }
         leaseExpiry = nil
         failureTolerance = nil
         copies = nil
@@ -234,8 +238,12 @@ public struct PeerStatus: Sendable, Hashable {
     /// Why the peer does not catch up although it answers. It does not count for ``NodeStatus/failureTolerance`` then.
     /// Completes a sentence that begins with the node. Nil if it catches up.
     public var stall: String?
-    /// Whether the peer reaches fewer voters than the leader, or has a slower disk.
+    /// Whether the peer has a fault that the leader lacks; see ``LeaderRanking``.
     package var wouldLeadWorse = false
+    /// Whether the peer says that it is on probation.
+    package var declinesLeadership = false
+    /// The end of a probation that this leader has begun, by its clock.
+    package var probationEnd: Instant?
 
     init(_ progress: Progress, last: LogIndex, now: Instant) {
         id = progress.peer

@@ -333,6 +333,11 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         /// The leader, as far as this node knows.
         public var current: LeaderHint? { node.status.leader }
 
+        /// Counts writes that a client has sent from near a member; see ``Configuration/followsWritesAfter``.
+        package func noteWrites(_ count: UInt32, near member: NodeID) {
+            _ = node.mailbox.offer(.local(.wrote(count, near: member)))
+        }
+
         /// The leadership preference of a member, in the configuration that this node uses.
         public func preference(of id: NodeID) -> LeadershipPreference {
             node.status.configuration?.preference(of: id) ?? .ordinary

@@ -14,7 +14,7 @@ enum Following {
             return false
         }
         if state.leader == nil { effects.info("term \(state.currentTerm): node \(leader) leads") }
-        state.leader = leader
+        (state.leader, state.lastLeader) = (leader, leader)
         state.restTerm = nil
         guard relay == nil else { return true }
         state.lastLeaderContact = state.now
@@ -292,7 +292,9 @@ enum Following {
         if let budget = state.stateBudget {
             (reply.isBacklogged, reply.capacity) = (state.isBacklogged, state.isVoter ? 0 : budget.capacity)
         }
-        reply.declinesLeadership = state.declinesLeadership
+        reply.declinesLeadership = state.isOnProbation
+        if reply.declinesLeadership { reply.failedLinkCount = state.failedLinkCount }
+        reply.writeMilliseconds = UInt16(min(state.writeTime, .seconds(60)) / .milliseconds(1))
         if state.settings.environment.share == nil, state.isVoter {
             var watch = state.linkWatch
             watch.heard(request, state, &effects)

@@ -102,6 +102,8 @@ enum Housekeeping {
             state.hasCommitWaiters = arePresent
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
+        case .wrote:
+            break  // Only a leader follows the writes.
         case .streamStarted, .streamEnded, .appendRead:
             break  // From an earlier time as leader.
         case .snapshotBuilt, .snapshotFailed, .snapshotUnreadable, .logUnreadable, .snapshotInstalled:

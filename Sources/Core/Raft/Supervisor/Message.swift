@@ -99,6 +99,9 @@ enum Message: Sendable {
         /// The entries of an append message were read from disk and sent.
         case appendRead(ReadAppend)
 
+        /// This many writes came from a member, or from callers near it; see ``WriteOrigins``.
+        case wrote(UInt32, near: NodeID)
+
         // From the clock, and from whoever schedules this node's elections.
         case tick
         /// The loop was blocked or suspended for this long after the time at which the role wanted to wake up.

@@ -19,8 +19,6 @@ final class ClientService: Sendable {
     let leases: LeaseExpirer
     /// Forwards a call to the leader; nil if this node cannot forward calls.
     let forwardToLeader: ForwardToLeader?
-    /// Nil unless leadership follows the writes.
-    let placement: LeaderPlacement?
     let largeWork: LargeWork
     let reads: ClientReads
     let largeWrites: LargeWrites
@@ -30,7 +28,7 @@ final class ClientService: Sendable {
     init(
         node: RaftNode<KeyValueMachine>, published: PublishedState, audit: AuditLog?, maximumValueBytes: Int,
         maximumTransactionCount: Int, watches: WatchHub, leases: LeaseExpirer, forwardToLeader: ForwardToLeader?,
-        placement: LeaderPlacement?, largeWork: LargeWork, reads: ClientReads, largeWrites: LargeWrites,
+        largeWork: LargeWork, reads: ClientReads, largeWrites: LargeWrites,
         newest: NewestRevision, screen: WriteScreen
     ) {
         self.node = node
@@ -41,7 +39,6 @@ final class ClientService: Sendable {
         self.watches = watches
         self.leases = leases
         self.forwardToLeader = forwardToLeader
-        self.placement = placement
         self.largeWork = largeWork
         self.reads = reads
         self.largeWrites = largeWrites
@@ -491,4 +488,14 @@ final class ClientService: Sendable {
 extension RPCStatus {
     /// The status for a request that the state machine refuses, or would refuse.
     init(_ reason: RefusalReason) { self.init(refusing: reason.encoded, code: reason.code) }
+}
+
+extension ClientService {
+    /// Lets the leadership follow the writes of clients, which go to the leader directly.
+    fileprivate func reportWrites(_ call: ServerCall) throws(RPCStatus) {
+        let report = try ReportWritesRequest(decoding: call.request)
+        let isWanted = node.settings.followsWritesAfter != nil
+        if isWanted { node.leadership.noteWrites(report.count, near: report.nearest) }
+        call.respond(ReportWritesResponse(isWanted: isWanted).encoded())
+    }
 }

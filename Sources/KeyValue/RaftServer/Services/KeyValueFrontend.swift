@@ -62,7 +62,6 @@ package final class KeyValueFrontend: Sendable {
     ///   - forwardToLeader: forwards calls that only the leader can serve and that are not commands; nil if that is not
     ///     possible.
     ///   - spans: records the traced calls; the same as the node's ``Configuration/tracer``. Nil for no tracing.
-    ///   - placement: receives the clients' reports of their writes; nil if they are not used.
     ///   - watchLoop: sends the messages of watches; nil for the thread that applies commands.
     ///   - largeWork: parses large requests.
     ///   - longReads: runs the reads that visit many keys.
@@ -70,7 +69,7 @@ package final class KeyValueFrontend: Sendable {
     package init(
         node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ limits: Limits, audit: AuditLog? = nil,
         forwardToLeader: ForwardToLeader? = nil,
-        spans: SpanRecorder? = nil, placement: LeaderPlacement? = nil, watchLoop: (any EventLoop)? = nil,
+        spans: SpanRecorder? = nil, watchLoop: (any EventLoop)? = nil,
         largeWork: LargeWork = LargeWork(), longReads: LargeWork = LargeWork(),
         now: @escaping @Sendable () -> Duration
     ) {
@@ -92,7 +91,7 @@ package final class KeyValueFrontend: Sendable {
         service = ClientService(
             node: node, published: published, audit: audit, maximumValueBytes: limits.maximumValueBytes,
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
-            forwardToLeader: forwardToLeader, placement: placement, largeWork: largeWork,
+            forwardToLeader: forwardToLeader, largeWork: largeWork,
             reads: ClientReads(node: node, newest, audit, on: longReads, now: now), largeWrites: largeWrites,
             newest: newest, screen: WriteScreen(node: node, published: published, now: now))
         published.observe { [waits, weak watches] hasNewRules in

@@ -117,9 +117,6 @@ public final class NodeService: Sendable {
         if let quota = settings.keyValue.quota, quota < 1 << 20 {
             throw RaftError(.invalidConfiguration, "quota is \(quota) bytes; it must be at least 1 MiB")
         }
-        if let period = settings.keyValue.followsWritesAfter, !ServerConfiguration.followingPeriods.contains(period) {
-            throw RaftError(.invalidConfiguration, "followsWritesAfter is \(period); it must be 10 seconds to a day")
-        }
         return settings
     }
 
@@ -172,15 +169,11 @@ public final class NodeService: Sendable {
         machine.observer = { relay.notify($0) }
         if !isWitness { machine.watchReserve { reserve.note($0) } }
         let published = machine.published
-        let placement = wanted.keyValue.followsWritesAfter.map {
-            LeaderPlacement(period: $0, steadyInterval: settings.steadyInterval, logger: logger)
-        }
         let quotas = QuotaGate()
         let member = try base.makeNode(
             machine, settings,
             refusesForwarded: { [callers = ForwardedCallers(cluster: settings.cluster)] member, caller in
                 if caller == StateKeeper.caller { return quotas.refusal(of: member) }
-                placement?.noteWrites(1, near: member)
                 guard let caller else { return "the forwarded write does not name its client" }
                 return callers.refusal(identity: caller.identity, method: caller.method)
             })
@@ -199,7 +192,7 @@ public final class NodeService: Sendable {
         if !wanted.keyValue.hasOwnHistory { limits.clientHistoryBytes = budget.clientHistoryBytes }
         let front = KeyValueFrontend(
             node: node, published, limits, audit: shared.audit, forwardToLeader: forwardToLeader, spans: spans,
-            placement: placement, watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
+            watchLoop: loops.watches, largeWork: loops.largeWork, longReads: loops.longReads,
             now: { loop.now })
         relay.set(front)
         let keeper = StateKeeper(node: node, budget, wanted.keyValue, logger: logger, publish: base.noteSpace) {
@@ -224,7 +217,6 @@ public final class NodeService: Sendable {
         shared.every(KeyValueFrontend.historyInterval) { front.checkHistory() }
         shared.every(StateKeeper.tick, atOnce: true) { keeper.check() }
         if !isWitness { shared.every(ReserveWatch.interval, atOnce: true) { reserve.check() } }
-        if let placement { shared.every(LeaderPlacement.tick) { placement.check(node, now: loop.now) } }
         return NodeService(base, node, front, loops, traces, damage)
     }
 

@@ -97,7 +97,7 @@ public struct ServerConfiguration: Sendable {
     /// this long. Within ``followingPeriods``; nil for never. Has no effect while a zone or a member is preferred.
     public var followsWritesAfter: Duration?
     /// The valid range. Clients report their writes about once a second, so shorter periods would be decided by chance.
-    public static let followingPeriods = KeyValueSettings.followingPeriods
+    public static let followingPeriods = Configuration.followingPeriods
     /// The maximum rate at which a snapshot is sent to one member, in bytes per second and within ``snapshotRates``;
     /// nil for no limit.
     public var maximumSnapshotBytesPerSecond: Int?
@@ -178,7 +178,7 @@ extension ProcessSettings {
 
         (keyValue.maximumValueBytes, keyValue.maximumWatchCount) = (own.maximumValueBytes, own.maximumWatchCount)
         (keyValue.maximumTransactionCount, keyValue.quota) = (own.maximumTransactionCount, own.quota)
-        (keyValue.followsWritesAfter, keyValue.traces) = (own.followsWritesAfter, own.traces)
+        (node.followsWritesAfter, keyValue.traces) = (own.followsWritesAfter, own.traces)
         guard own.hasOwnHistory else { return }
         keyValue.historyRevisions = Int(clamping: own.history.maximumRevisions)
         (keyValue.historyBytes, keyValue.historyAge) = (own.history.maximumBytes, own.history.maximumAge)

@@ -260,6 +260,11 @@ extension GroupHost {
 extension ProcessSettings {
     fileprivate func checkForHost() throws(RaftError) {
         try node.validate()
+        guard node.followsWritesAfter == nil else {
+            throw RaftError(
+                .invalidConfiguration,
+                "configure has set followsWritesAfter, but hosts balance the leaders of their groups; use leaderZones")
+        }
         guard node.skippedEntries.isEmpty else {
             throw RaftError(
                 .invalidConfiguration,

@@ -115,6 +115,7 @@ extension MemberStatus {
         copies = status.copies
         links = status.links
         repairs = status.repairs
+        handicaps = status.handicaps
         differingMembers = status.differingMembers
         comparedIndex = status.comparedIndex
         snapshotProblem = status.snapshotProblem?.cut(toBytes: 1000)

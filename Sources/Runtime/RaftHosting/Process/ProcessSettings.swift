@@ -179,7 +179,6 @@ package struct ProcessSettings: Sendable {
 /// The settings that only the key-value server has. `ServerConfiguration` describes them.
 package struct KeyValueSettings: Hashable, Sendable {
     package static let largestValueBytes = 3 << 20
-    package static let followingPeriods = Duration.seconds(10)...Duration.seconds(86_400)
 
     package var maximumValueBytes = 1_572_864
     package var maximumTransactionCount = 128
@@ -189,7 +188,6 @@ package struct KeyValueSettings: Hashable, Sendable {
     package var historyAge: Duration? { didSet { hasOwnHistory = true } }
     package private(set) var hasOwnHistory = false
     package var quota: Int?
-    package var followsWritesAfter: Duration?
     package var traces: String?
 
     package init() {}

@@ -270,7 +270,7 @@ package struct ClusterStatus: Hashable {
                     ? "too few voters can store entries"
                     : Self.note(ofTolerance: count, zones: leading.policy.durableZones))
         }
-        notes += linkNotes
+        notes += linkNotes + (leading?.handicaps ?? [])
         if let warning = leading?.copies?.warning { notes.append(warning) }
         if !differing.isEmpty {
             let list = differing.map { "node \($0)" }.joined(separator: ", ")

@@ -138,6 +138,9 @@ final class ForwardReceiver: Sendable {
             proposal.call.trace = TracedCall(span, since: deadlines.loop.now)
         }
         log(request.sender, request.caller)
+        if settings.followsWritesAfter != nil {
+            mailbox.post(.local(.wrote(UInt32(clamping: request.commandCount), near: request.sender)))
+        }
         let (count, offer) = mailbox.offer(all: [.client(.propose(proposal))]) { $0.callCount }
         if count == 0 { proposal.call.fail(offer.error(settings)) }
         deadlines.add(proposal.call, within: request.timeout, "there was no result", outcome: .unknown)

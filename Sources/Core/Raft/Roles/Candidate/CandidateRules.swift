@@ -37,8 +37,9 @@ struct CandidateRules: RoleRules {
         state.standsBack = false
         state.stopRelayingSnapshot(&effects)
         state.unreachable.forget()
-        if isTransfer { return startVote(&state, &effects) }
-        return startPreVote(&state, &effects)
+        guard isTransfer else { return startPreVote(&state, &effects) }
+        state.lastLeader = nil
+        return startVote(&state, &effects)
     }
 
     private func describeReason(_ state: borrowing NodeState) -> String {

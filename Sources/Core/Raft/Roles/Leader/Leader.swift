@@ -142,6 +142,8 @@ extension LeaderRules {
             state.noteRoom(change, &effects)
         case .commitWaiters(let arePresent):
             state.hasCommitWaiters = arePresent
+        case .wrote(let count, let member):
+            origins.note(count, near: member)
         case .paused(let duration):
             state.pauses.note(duration, now: state.now)
         case .snapshotFailed(_, let error):

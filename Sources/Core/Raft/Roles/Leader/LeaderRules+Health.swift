@@ -12,51 +12,32 @@ extension LeaderRules {
             progress[at].contact.noteSteady(isSteady, now: state.now)
             let holdsAll = peer.presence.storedIndex >= state.log.last.index
             let isSilent = state.now - peer.contact.answeredAt >= state.timing.electionTimeout.lowerBound
-            if !holdsAll, isSilent || isLate(peer, allowing: state.longestWrite, state) {
-                progress[at].presence.stalledAt = state.now
-            }
-            if !holdsAll, isLate(peer, allowing: state.usualLongestWrite, state) {
-                progress[at].presence.laggedAt = state.now
-            }
+            // It may have had nothing to store for one heartbeat interval of that time.
+            let isLate = state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + state.longestWrite / 4
+            if !holdsAll, isSilent || isLate { progress[at].presence.stalledAt = state.now }
+            progress[at].presence.link.note(
+                isSilent: state.now - peer.contact.answeredAt >= LinkWatch.patience(state.timing), now: state.now,
+                memory: state.settings.steadyInterval * 2)
             if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
             progress[at].presence.cutOffSince =
                 lacksMajority(peer, state) ? peer.presence.cutOffSince ?? state.now : nil
         }
     }
 
-    private func isLate(_ peer: Progress, allowing longestWrite: Duration, _ state: borrowing NodeState) -> Bool {
-        // It may have had nothing to store for one heartbeat interval of that time.
-        state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + longestWrite / 4
-    }
-
-    /// Whether another voter may do better than this leader, whose log write takes too long. Members that share a disk stall
+    /// Whether this leader's log write takes too long, and another voter may do better. Members that share a disk stall
     /// together, and an election would only add to that. So while no other voter stores anything either, it waits longer.
     /// A voter that has just stalled itself is no better: its write may only have ended a moment earlier.
-    func hasBetterDisk(afterWaiting age: Duration, _ state: borrowing NodeState) -> Bool {
-        guard let configuration = state.membership.current, !configuration.isSoleVoter(state.me) else { return false }
+    func hasStalledDisk(_ state: borrowing NodeState) -> Bool {
         let (now, last, limit) = (state.now, state.log.last.index, state.longestWrite)
+        let age = state.oldestWriteAge
+        guard age > limit, let configuration = state.membership.current, !configuration.isSoleVoter(state.me) else {
+            return false
+        }
         return age > limit * 4
             || progress.contains { peer in
                 configuration.isVoter(peer.peer) && peer.presence.stalledAt.map { now - $0 >= limit } ?? true
                     && (peer.presence.storedIndex >= last || now - peer.presence.advancedAt < limit / 2)
             }
-    }
-
-    /// The peers that keep up, if they are a quorum while this leader's write is overdue for a healthy disk. The limit at
-    /// which it steps down grows with its own writes, so a disk that gets slow by steps never reaches that.
-    func fasterQuorum(_ state: borrowing NodeState) -> [NodeID]? {
-        guard state.oldestWriteAge > state.usualLongestWrite, let configuration = state.membership.current else {
-            return nil
-        }
-        let fast = progress.filter { keepsUp($0, state) }.map(\.peer)
-        return VoterQuorum(configuration).isReached(where: fast.contains) ? fast : nil
-    }
-
-    /// Whether a peer has stored everything promptly for as long as this leader's last writes have taken.
-    private func keepsUp(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
-        // A witness gets an entry only once this leader has stored it.
-        isInContact(peer.peer, state) && !peer.cannotStore && !peer.facts.isTrapped
-            && (peer.isWitness || peer.presence.laggedAt.map { state.now - $0 >= state.longestWrite } ?? true)
     }
 
     /// Promotes one learner that is to be promoted automatically, if it has caught up and has been steady for long
@@ -135,12 +116,16 @@ extension LeaderRules {
                 lag: position(of: transfer.target).map { progress[$0].lag(behind: last) } ?? 0)
         }
         status.links = links(state)
+        let own = ownRank(state)
+        status.handicaps = handicaps(state)
         status.peers = progress.map { peer in
             var shown = PeerStatus(peer, last: last, now: state.now)
             if peer.facts.isIncompatible {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
-            shown.wouldLeadWorse = wouldLeadWorse(peer, state)
+            shown.wouldLeadWorse = rank(of: peer, beside: own, state).isWorse(than: own)
+            shown.declinesLeadership = peer.facts.declinesLeadership
+            shown.probationEnd = state.probations.end(of: peer.peer, now: state.now)
             return shown
         }
         if let configuration = state.membership.current {
@@ -156,6 +141,28 @@ extension LeaderRules {
             status.differingMembers = Set(states.differing + codedStates.differing).sorted()
                 .filter { state.membership.current?.contains($0) == true }
         }
+    }
+
+    /// See ``NodeStatus/handicaps``.
+    private func handicaps(_ state: borrowing NodeState) -> [String] {
+        var notes: [String] = []
+        func noteDisk(of id: NodeID, _ time: Duration) {
+            guard isSlow(time, state) else { return }
+            notes.append("node \(id) has a slow disk: a write to its log takes \(Int(time / .milliseconds(1))) ms")
+        }
+        noteDisk(of: state.me, state.writeTime)
+        for peer in progress {
+            if peer.presence.link.isFlapping {
+                notes.append("the link from node \(state.me) to node \(peer.peer) fails again and again")
+            }
+            guard isInContact(peer.peer, state) else { continue }
+            noteDisk(of: peer.peer, peer.facts.writeTime)
+            if isOnProbation(peer, state) {
+                let fault = peer.facts.failedLinkCount > 0 ? "a link that failed again and again" : "a fault"
+                notes.append("node \(peer.peer) is on probation, because it has lost the leadership through \(fault)")
+            }
+        }
+        return notes
     }
 
     /// Why a peer that answers does not catch up; nil if it does, or if the status has another field for the reason.

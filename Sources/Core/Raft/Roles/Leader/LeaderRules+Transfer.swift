@@ -1,4 +1,4 @@
-// Transfers leadership, on request or automatically, and stops the leader.
+// Transfers leadership, and stops the leader. `Ranking` decides on the transfers that nobody has asked for.
 
 extension LeaderRules {
     /// Whether a round of heartbeats may confirm reads. During a transfer they wait, and continue if it fails.
@@ -39,22 +39,7 @@ extension LeaderRules {
     ) {
         let limit = state.timing.electionTimeout.lowerBound
         transfer = LeadershipTransfer(target: target, cause: cause, deadline: state.now + limit, call: call)
-        let reason =
-            switch cause {
-            case .asked: ""
-            case .stopping: ", because this node is stopping"
-            case .neverLeads: ", because this node should never lead"
-            case .isPreferred: ", which is preferred as leader"
-            case .isFull: ", which has room for more entries"
-            case .isTrapped: ", because the program of this node has trapped or hangs"
-            case .lacksCopies: ", which reaches enough members for the copies of each write"
-            case .reachesMore: ", which reaches more voters"
-            case .isNearer: ", which is nearer to a quorum"
-            case .isSlow: ", whose disk is faster"
-            case .lacksSnapshot: ", because this node cannot make a snapshot for a member that needs one"
-            case .differs: ", because the state of this node differs from that of most members"
-            }
-        effects.info("term \(state.currentTerm): transferring leadership to node \(target)\(reason)")
+        effects.info("term \(state.currentTerm): transferring leadership to node \(target)\(cause.reason)")
     }
 
     /// The reason why a requested transfer cannot start; nil if it can.
@@ -106,7 +91,9 @@ extension LeaderRules {
 
     /// The target of a request that names none.
     private func defaultTarget(_ state: borrowing NodeState) -> NodeID? {
-        fittestSuccessor(state) { refusalOfCommands(by: $0, state) == nil }
+        fittestSuccessor(state) { peer in
+            state.membership.current?.preference(of: peer.peer) != .never && refusalOfCommands(by: peer, state) == nil
+        }
     }
 
     /// Why a peer would refuse the commands that this leader accepts.
@@ -159,42 +146,18 @@ extension LeaderRules {
 
     // MARK: Choosing a successor
 
-    /// The best voter to lead next. It must be in contact, and not be known to lag. Among those, room for more entries
-    /// counts first, then being known to have caught up, then the leadership preference, then being near a quorum, then the
-    /// most complete log.
-    ///
-    /// - Parameters:
-    ///   - includesNever: Also accept members that should never lead. For a leader that must go, they are better than
-    ///     nobody.
-    ///   - isWanted: An additional condition.
-    func fittestSuccessor(
-        _ state: borrowing NodeState, includesNever: Bool = false, where isWanted: (Progress) -> Bool = { _ in true }
-    ) -> NodeID? {
-        let wanted = successors(state) { $0 != .never || includesNever }.filter(isWanted)
-        guard wanted.count > 1, let configuration = state.membership.current else { return wanted.first?.peer }
-        let distances = distances(of: configuration.voters, state)
-        let ids = wanted.map(\.peer)
-        func rank(_ peer: Progress) -> (Int, Int, Int, Int, LogIndex) {
-            let certainty = servingLag(of: peer, state) == nil ? 1 : 0
-            let nearness = distances.isNear(peer.peer, comparedWith: ids) ? 1 : 0
-            let preference = configuration.preference(of: peer.peer).rank
-            return (peer.facts.fitness, certainty, preference, nearness, peer.matchIndex)
-        }
-        return wanted.max { rank($0) < rank($1) }?.peer
+    /// The best of the wanted voters. For a leader that must go, one that should never lead is better than nobody.
+    func fittestSuccessor(_ state: borrowing NodeState, where isWanted: (Progress) -> Bool = { _ in true }) -> NodeID? {
+        let ranking = ranking(state, where: isWanted)
+        return best(of: ranking.candidates, in: ranking)
     }
 
-    func successors(
-        _ state: borrowing NodeState, where isWanted: (LeadershipPreference) -> Bool
-    ) -> [Progress] {
-        guard let configuration = state.membership.current else { return [] }
-        var found: [Progress] = []
-        for peer in progress
-        where peer.stream != nil && configuration.isVoter(peer.peer) && !peer.isWitness
-            && isWanted(configuration.preference(of: peer.peer))
-        {
-            if unfitness(toLead: peer, state) == nil { found.append(peer) }
+    /// The voters that could take over now.
+    func successors(_ state: borrowing NodeState) -> [Progress] {
+        progress.filter { peer in
+            peer.stream != nil && state.membership.current?.isVoter(peer.peer) == true && !peer.isWitness
+                && unfitness(toLead: peer, state) == nil
         }
-        return found
     }
 
     /// The voters that could lead if their state machines were not behind.
@@ -212,94 +175,11 @@ extension LeaderRules {
     func lastResortSuccessor(
         _ state: borrowing NodeState, where isWanted: (Progress) -> Bool = { _ in true }
     ) -> NodeID? {
-        func rank(_ peer: Progress) -> (Int, LogIndex, LogIndex) {
-            (peer.facts.fitness, peer.applied.lastApplied ?? 0, peer.matchIndex)
+        let own = ownRank(state)
+        func order(_ peer: Progress) -> (Int, LogIndex, LogIndex) {
+            (rank(of: peer, beside: own, state).health.rawValue, peer.applied.lastApplied ?? 0, peer.matchIndex)
         }
-        return applyingSuccessors(state).filter(isWanted).max { rank($0) < rank($1) }?.peer
-    }
-
-    func mayTransferUnasked(_ state: borrowing NodeState) -> Bool {
-        transfer == nil && !state.isStopping && membershipWork.stepDownDeadline == nil
-            && state.commitIndex >= openingIndex && state.isConfigurationCommitted
-            && state.membership.current?.isJoint == false
-    }
-
-    /// Transfers leadership to a more suitable member. A leader without room for more entries moves it to a member with
-    /// room; one with a slow disk to a fast one; one whose state differs or that should never lead moves it to any other; an ordinary one moves it to a steady
-    /// preferred member.
-    /// A preference never moves it between members of equal rank, or to a member that would have to pass it on again.
-    /// Called once per heartbeat.
-    mutating func transferToPreferred(_ state: borrowing NodeState, _ effects: inout Effects) {
-        guard mayTransferUnasked(state) else { return }
-        let settings = state.settings
-        let isWaiting =
-            leadership.failedAt.map { state.now - $0 < state.timing.electionTimeout.upperBound * 3 } ?? false
-        if state.logShortage != nil {
-            guard !isWaiting else { return }
-            // Only to a member that has reported room: the disk of one that has not answered may be full, too.
-            passIfPossible(state.room.ofDisk == nil ? .isTrapped : .isFull, includesNever: true, state, &effects) {
-                $0.facts.isFull == false && !$0.facts.isTrapped
-            }
-            return
-        }
-        if isOutvoted(state.me, state) {
-            guard !isWaiting else { return }
-            // It applies nothing until a leader repairs it, and one that refuses commands can still do that.
-            let needsRepair = state.repair != nil
-            passIfPossible(.differs, includesNever: true, state, &effects) { needsRepair || !$0.facts.refusesCommands }
-            return
-        }
-        if !isWaiting, let fast = fasterQuorum(state) {
-            passIfPossible(.isSlow, includesNever: true, state, &effects) { fast.contains($0.peer) }
-            if transfer != nil { return }
-        }
-        // Not at once after an election: if no member can make one, leadership would never rest.
-        if state.snapshots.failures.count > 1, !isWaiting, progress.contains(where: { isStranded($0, state) }),
-            state.now - leadership.since >= state.timing.electionTimeout.upperBound * 5
-        {
-            passIfPossible(.lacksSnapshot, includesNever: true, state, &effects) { !$0.facts.refusesCommands }
-            if transfer != nil { return }
-        }
-        switch state.preference {
-        case .preferred: return
-        case .never:
-            settings.reached(.neverLeaderLed)
-            if !isWaiting { passIfPossible(.neverLeads, state, &effects) { !$0.facts.refusesCommands } }
-        case .ordinary:
-            guard state.now - max(leadership.failedAt ?? .zero, leadership.since) >= settings.preferenceInterval
-            else { return }
-            let preferred = successors(state) { $0 == .preferred }.filter { isWorthATransfer($0, state) }.map(\.peer)
-            passIfPossible(.isPreferred, state, &effects) { preferred.contains($0.peer) }
-        }
-    }
-
-    /// Whether a peer would keep the leadership, so that a preference or a shorter distance justifies a transfer to it.
-    func isWorthATransfer(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
-        if let laggedAt = peer.presence.laggedAt, state.now - laggedAt < state.settings.steadyInterval { return false }
-        return !peer.facts.refusesCommands && peer.contact.isSteady(state) && !wouldLeadWorse(peer, state)
-    }
-
-    /// Starts an automatic transfer to the best of the wanted voters, once it is known to reach enough zones.
-    mutating func passIfPossible(
-        _ cause: LeadershipTransfer.Cause, includesNever: Bool = false, _ state: borrowing NodeState,
-        _ effects: inout Effects, to isSuited: (Progress) -> Bool
-    ) {
-        let share = cause == .isPreferred || cause == .neverLeads ? state.settings.environment.share : nil
-        func isWanted(_ peer: Progress) -> Bool { isSuited(peer) && share?.avoids(peer.peer) != true }
-        guard fittestSuccessor(state, includesNever: includesNever, where: isWanted) != nil else { return }
-        if state.membership.current.map({ $0.policy.durableZones > 1 }) == true {
-            survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
-        }
-        // On a network that has become too slow for the timers a transfer fails, and costs the leader that was about to
-        // record longer ones. A preference is not worth that.
-        let isUrgent = cause == .isFull || cause == .isTrapped || cause == .differs
-        let longest = state.timing.electionTimeout.lowerBound / 2
-        let able = progress.filter { peer in
-            (isUrgent || peer.contact.roundTrip.shortest ?? .zero <= longest) && wouldMeetPolicy(peer.peer, state)
-                && !doubtsLinks(of: peer, state) && servingLag(of: peer, state) == nil
-        }.map(\.peer)
-        let target = fittestSuccessor(state, includesNever: includesNever) { isWanted($0) && able.contains($0.peer) }
-        if let target { pass(to: target, cause, nil, state, &effects) }
+        return applyingSuccessors(state).filter(isWanted).max { order($0) < order($1) }?.peer
     }
 
     // MARK: Completing a transfer
@@ -322,7 +202,7 @@ extension LeaderRules {
         guard let stream = progress[at].stream else { return }
         endLease(state)
         var request = TimeoutNowRequest(term: state.currentTerm, leader: state.me, lastLog: state.log.last)
-        request.isRequested = transfer?.cause == .asked
+        request.isRequested = transfer?.cause == .asked || transfer?.cause.criterion == .writes
         effects.add(.timeoutNow(progress[at].peer, stream, request))
     }
 
@@ -345,12 +225,7 @@ extension LeaderRules {
         transfer = nil
         state.settings.reached(.transferFailed)
         state.settings.reached(.transferTimedOut)
-        switch failed.cause {
-        case .neverLeads, .isPreferred, .isFull, .isTrapped, .lacksCopies, .reachesMore, .isNearer, .isSlow, .differs,
-            .lacksSnapshot:
-            leadership.failedAt = state.now
-        case .asked, .stopping: break
-        }
+        if failed.cause.criterion != nil { leadership.failedAt = state.now }
         let target = position(of: failed.target).map { progress[$0] }
         var shortfall = "is \(target?.lag(behind: state.log.last.index) ?? 0) entries behind"
         if let target, target.applied.isBehind, let lag = servingLag(of: target, state) {
@@ -374,9 +249,9 @@ extension LeaderRules {
         guard let ended = transfer.take() else { return }
         if ended.isSent, state.currentTerm > leadership.term {
             state.settings.reached(.transferSucceeded)
-            if ended.cause == .neverLeads { state.settings.reached(.neverLeaderHandedOver) }
-            if ended.cause == .isFull { state.settings.reached(.fullLeaderHandedOver) }
-            if ended.cause == .isPreferred { state.settings.reached(.leadershipMovedToPreferred) }
+            if ended.cause.criterion == .permission { state.settings.reached(.neverLeaderHandedOver) }
+            if ended.cause == .outranked(.health, .full) { state.settings.reached(.fullLeaderHandedOver) }
+            if ended.cause.criterion == .preference { state.settings.reached(.leadershipMovedToPreferred) }
             if let call = ended.call { effects.add(.succeed(call)) }
         } else if let call = ended.call {
             state.settings.reached(.transferFailed)
@@ -403,7 +278,7 @@ extension LeaderRules {
         {
             fail(waiting, &state, &effects)
         }
-        if transfer == nil, let target = fittestSuccessor(state, includesNever: true) ?? lastResortSuccessor(state) {
+        if transfer == nil, let target = fittestSuccessor(state) ?? lastResortSuccessor(state) {
             pass(to: target, .stopping, nil, state, &effects)
         }
         return transfer == nil ? .become(.stopped(nil)) : .stay

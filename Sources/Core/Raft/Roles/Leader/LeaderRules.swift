@@ -21,6 +21,7 @@ struct LeaderRules: RoleRules {
     var codedStates = CodedStateComparison()
     var tieBreak = TieBreak()
     var survey = ReachSurvey()
+    var origins = WriteOrigins()
     /// Nil if this leader never rests.
     var rest: Rest?
     var heartbeatDelay = HeartbeatDelay()
@@ -44,6 +45,8 @@ struct LeaderRules: RoleRules {
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.leader = state.me
+        // The predecessor may have crashed, and would then know nothing of its fault.
+        if let predecessor = state.lastLeader.take() { state.putOnProbation(predecessor) }
         if state.settings.environment.share?.rests == true { rest = Rest() }
         state.electionTimer.stop()
         state.stopRelayingSnapshot(&effects)
@@ -92,6 +95,7 @@ struct LeaderRules: RoleRules {
                         outcome: .unknown, leader: state.leader == state.me ? nil : state.leaderHint)))
         }
         if wasNeverAnswered(state) { state.pace.stretch() }
+        noteFault(&state)
         endTransfer(state, &effects)
         endMembership(state, &effects)
         failPushes(state, &effects)
@@ -230,11 +234,16 @@ struct LeaderRules: RoleRules {
             effects.warn("term \(state.currentTerm): steps down because no quorum answers: \(silentVoters(state))")
             return .become(state.passiveRole)
         }
-        let age = state.oldestWriteAge
-        if age > state.longestWrite, hasBetterDisk(afterWaiting: age, state) {
-            settings.reached(.leaderDiskStalled)
-            effects.warn("term \(state.currentTerm): steps down because a log write has been pending for \(age)")
-            return .become(state.passiveRole)
+        if hasStalledDisk(state) {
+            // A handover saves the election timeout, and keeps this node from winning the election again.
+            handOverIfOutranked(state, &effects)
+            if transfer == nil {
+                settings.reached(.leaderDiskStalled)
+                effects.warn(
+                    "term \(state.currentTerm): steps down because a log write has been pending for \(state.oldestWriteAge)"
+                )
+                return .become(state.passiveRole)
+            }
         }
         tickMembership(state, &effects)
         if state.now >= nextSessionSweep {
@@ -270,15 +279,13 @@ struct LeaderRules: RoleRules {
         adaptToPlaces(&state, &effects)
         // Much shorter timers must not run out before the next heartbeat, which was planned with the old ones.
         nextHeartbeat = min(nextHeartbeat, state.now + state.timing.electionTimeout.lowerBound / 2)
-        if seekBetterLeader(&state, &effects) {
+        if standsInTheWay(state, &effects) {
             state.standsBack = true
             return .become(state.passiveRole)
         }
         repairStates(&state, &effects)
         renewRequestOfPushes(&state)
-        transferToPreferred(state, &effects)
-        transferToBetterConnected(&state, &effects)
-        transferToNearer(state, &effects)
+        handOverIfOutranked(state, &effects)
         state.compareState(&effects)
         return .stay
     }

@@ -1,30 +1,36 @@
 /// A leadership transfer in progress (dissertation §3.10). Until it succeeds or fails, proposals are refused and reads
 /// wait.
 struct LeadershipTransfer: Sendable {
-    enum Cause: Sendable {
+    enum Cause: Equatable, Sendable {
         case asked
         /// This node is stopping.
         case stopping
-        /// This node's preference is never to lead.
-        case neverLeads
-        /// The target is a preferred leader.
-        case isPreferred
-        /// This node's log has no room for more entries, and the target's has.
-        case isFull
-        /// This node's program waits after a trap, or hangs.
-        case isTrapped
-        /// Too few voters or zones store this node's entries, and the target reaches enough.
-        case lacksCopies
-        /// The target reaches more voters than this node.
-        case reachesMore
-        /// This node is far from a quorum, and the target is near one.
-        case isNearer
-        /// This node's disk is slow, and a quorum has fast ones.
-        case isSlow
-        /// This node's state differs from that of most members.
-        case differs
-        /// This node cannot make the snapshot that a member needs.
-        case lacksSnapshot
+        /// The target ranks higher by this criterion. The health is this node's own.
+        case outranked(LeaderRanking.Criterion, LeaderRanking.Health)
+
+        var criterion: LeaderRanking.Criterion? {
+            if case .outranked(let criterion, _) = self { criterion } else { nil }
+        }
+
+        /// Completes a sentence that ends with the target.
+        var reason: String {
+            switch self {
+            case .asked: ""
+            case .stopping: ", because this node is stopping"
+            case .outranked(.commits, _): ", which reaches enough members for the copies of each write"
+            case .outranked(.health, .full): ", which has room for more entries"
+            case .outranked(.health, .trapped): ", because the program of this node has trapped or hangs"
+            case .outranked(.health, .slow), .outranked(.health, .stalled): ", whose disk is faster"
+            case .outranked(.health, .lacksSnapshot):
+                ", because this node cannot make a snapshot for a member that needs one"
+            case .outranked(.health, _): ", because the state of this node differs from that of most members"
+            case .outranked(.permission, _): ", because this node should never lead"
+            case .outranked(.links, _): ", which reaches more voters"
+            case .outranked(.probation, _), .outranked(.preference, _): ", which is preferred as leader"
+            case .outranked(.writes, _): ", because most writes come from its zone"
+            case .outranked(.distance, _): ", which is nearer to a quorum"
+            }
+        }
     }
 
     let target: NodeID
@@ -55,10 +61,6 @@ struct LeadershipWork: Sendable {
     var timers = DerivedTimers()
     /// When the last automatic transfer failed. The next one waits for a while.
     var failedAt: Instant?
-    /// Since when another voter has reached more voters than this leader.
-    var worseConnectedSince: Instant?
-    /// Since when another voter has been much nearer to a quorum than this leader.
-    var farSince: Instant?
     /// Why each learner that is ready could not be promoted, so that each reason is logged once.
     var unpromoted: [(learner: NodeID, reason: String)] = []
     /// Whether the log has said that acknowledged writes are on fewer disks than usual.

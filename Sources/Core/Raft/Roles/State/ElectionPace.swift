@@ -11,7 +11,8 @@ struct ElectionPace: Sendable {
     private(set) var factor = 1
     /// The latest rounds that ran out of time, with the factor that they had.
     private var expired: Deque<(round: UInt64, factor: Int)> = []
-    private var writeTimes = (last: Duration.zero, earlier: Duration.zero)
+    /// The newest comes first.
+    private var writeTimes = (Duration.zero, Duration.zero, Duration.zero, Duration.zero)
 
     private static let maximumFactor = 64
     private static let maximumExpiredCount = 64
@@ -33,13 +34,15 @@ struct ElectionPace: Sendable {
 
     mutating func restore() { (factor, expired) = (1, []) }
 
-    mutating func noteWrite(took duration: Duration) { writeTimes = (duration, writeTimes.last) }
+    mutating func noteWrite(took duration: Duration) {
+        writeTimes = (duration, writeTimes.0, writeTimes.1, writeTimes.2)
+    }
 
-    var longestRecentWrite: Duration { max(writeTimes.last, writeTimes.earlier) }
+    var shortestRecentWrite: Duration { min(writeTimes.0, writeTimes.1, writeTimes.2, writeTimes.3) }
 
     /// How long a write may take. One long write is a stall, and another member should lead. If the last two were long, the
     /// disk is slow, and those of the others may be no faster.
     func longestWrite(usually usual: Duration) -> Duration {
-        min(max(usual, min(writeTimes.last, writeTimes.earlier) * 4), usual * Self.maximumFactor)
+        min(max(usual, min(writeTimes.0, writeTimes.1) * 4), usual * Self.maximumFactor)
     }
 }

@@ -52,7 +52,11 @@ struct NodeState: ~Copyable, Sendable {
     /// Which other members this node reaches, while its leader asks for that.
     var reach = ReachProbe()
     var linkWatch = LinkWatch()
-    var resignations = Resignations()
+    var probations = Probations<NodeID>()
+    /// See ``HeartbeatReply/failedLinkCount``.
+    var failedLinkCount: UInt8 = 0
+    /// The latest leader that this node has followed, unless that has handed over to it.
+    var lastLeader: NodeID?
     /// The term for which an operator or a program has chosen this node as leader.
     var chosenTerm: Term?
     /// The term in which this node's leader, which may be itself, has said that it rests; see ``Rest``.
@@ -204,6 +208,9 @@ struct NodeState: ~Copyable, Sendable {
 
     /// The age of the oldest write that is not on disk yet.
     var oldestWriteAge: Duration { writes.oldestSince.map { now - $0 } ?? .zero }
+
+    /// How long this node's disk takes for a write. Only a faster write ends a slow time: an idle disk proves nothing.
+    var writeTime: Duration { max(oldestWriteAge, pace.shortestRecentWrite) }
 
     /// Whether this node may win an election. A witness has no data to lead with.
     var mayLead: Bool { mayVote && !settings.environment.isWitness }

@@ -295,10 +295,10 @@ extension LeaderRules {
         func isWanted(_ peer: Progress) -> Bool {
             isResponsive(peer, now, timing) && (isPatient || peer.matchIndex == last)
         }
-        let canAnyServe = successors(state) { _ in true }.contains { isResponsive($0, now, timing) }
+        let canAnyServe = successors(state).contains { isResponsive($0, now, timing) }
         let successor =
             canAnyServe
-            ? fittestSuccessor(state, includesNever: true, where: isWanted)
+            ? fittestSuccessor(state, where: isWanted)
             : lastResortSuccessor(state, where: isWanted)
         guard let successor, let at = position(of: successor), progress[at].matchIndex == last else { return }
         state.settings.reached(.leaverPassedOn)

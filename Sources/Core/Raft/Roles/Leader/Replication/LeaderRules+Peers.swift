@@ -75,6 +75,8 @@ extension LeaderRules {
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
             progress[at].facts.declinesLeadership = reply.declinesLeadership
+            progress[at].facts.failedLinkCount = Int(reply.failedLinkCount)
+            progress[at].facts.writeTime = .milliseconds(reply.writeMilliseconds)
             noteApplied(reply, at, state)
             if let missing = reply.missingPeers {
                 progress[at].facts.missingPeers = missing

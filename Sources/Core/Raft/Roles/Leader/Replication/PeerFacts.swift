@@ -22,17 +22,13 @@ struct PeerFacts: Sendable {
     var missingPeers: [NodeID]?
     var roundTrips = QuorumDistances.Report()
     var declinesLeadership = false
+    var failedLinkCount = 0
+    var writeTime = Duration.zero
     var pauseMilliseconds: UInt16 = 0
     var capacity: UInt64 = 0
 
     /// Whether the peer would refuse commands if it led.
     var refusesCommands: Bool { isFull == true || isTrapped }
-
-    /// Higher for a better leader. A trapped one can still write entries and snapshots, which a full one cannot.
-    var fitness: Int {
-        if isFull == true { return 0 }
-        return isTrapped ? 1 : 2
-    }
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }

@@ -1,5 +1,5 @@
-// Keeps writes possible: refuses changes that would leave too few zones for their copies, and passes leadership to a
-// member that reaches more of the members that store entries.
+// Keeps writes possible: refuses changes that would leave too few zones for their copies, and finds out
+// which voters reach enough of the members that store entries.
 
 extension LeaderRules {
     // MARK: Before a change
@@ -37,31 +37,57 @@ extension LeaderRules {
 
     // MARK: A leader that cannot commit
 
-    /// Passes leadership on if too few voters or zones store this leader's entries, and another voter reaches enough. If
-    /// nobody does, it stays: a new leader could not even serve reads. Called once per heartbeat.
-    ///
-    /// - Returns: Whether to step down, because only voters that do not get this leader's entries could commit.
-    mutating func seekBetterLeader(_ state: inout NodeState, _ effects: inout Effects) -> Bool {
-        survey.expire(now: state.now)
-        guard let configuration = state.membership.current, transfer == nil, !state.isStopping,
-            membershipWork.stepDownDeadline == nil
-        else { return false }
+    /// False if too few voters or zones store this leader's entries.
+    func canCommit(_ state: borrowing NodeState) -> Bool {
+        guard let configuration = state.membership.current,
+            state.commitIndex < state.log.last.index || configuration.policy.durableZones > 1
+        else { return true }
         let copies = DataCopies(configuration, progress, state)
-        let isWaiting = state.commitIndex < state.log.last.index || configuration.policy.durableZones > 1
-        guard isWaiting, !copies.suffice({ !copies.isAbsent($0) }) else {
-            survey.alternativeSince = nil
-            return false
+        return copies.suffice { !copies.isAbsent($0) }
+    }
+
+    /// Whether a peer could commit as leader; nil while the survey may still tell.
+    func couldCommit(_ peer: Progress, _ state: borrowing NodeState) -> Bool? {
+        guard !lacksMajority(peer, state), let configuration = state.membership.current else { return false }
+        guard configuration.policy.durableZones > 1 || !canCommit(state) else { return true }
+        let copies = DataCopies(configuration, progress, state)
+        guard let reached = reports(copies)[peer.peer] else {
+            // A release that does not report whom it reaches is trusted after a while.
+            return survey.age(now: state.now) >= state.timing.electionTimeout.upperBound ? canCommit(state) : nil
         }
+        return !copies.isAbsent(peer.peer) && copies.suffice(reached.contains)
+    }
+
+    /// Whom each follower reaches, without the members that would store nothing for any leader.
+    private func reports(_ copies: DataCopies) -> [NodeID: [NodeID]] {
+        survey.reports.filter { !copies.isSilent($0.key) }.mapValues { $0.filter { !isUnable($0, copies) } }
+    }
+
+    private func isUnable(_ id: NodeID, _ copies: DataCopies) -> Bool {
+        progress.contains { $0.peer == id && ($0.cannotStore || $0.facts.isBacklogged) && !copies.isSilent(id) }
+    }
+
+    /// The members that keep this leader from committing: they answer, but store nothing and name no reason.
+    func stalledMembers(_ state: borrowing NodeState) -> [NodeID] {
+        guard let configuration = state.membership.current, !canCommit(state) else { return [] }
+        let copies = DataCopies(configuration, progress, state)
+        return progress.map(\.peer).filter { id in
+            copies.keepsData(id) && copies.isAbsent(id) && !copies.isSilent(id) && !isUnable(id, copies)
+        }
+    }
+
+    /// Whether to step down, because only voters to which this leader cannot hand over could commit. If nobody could, it
+    /// stays: a new leader could not even serve reads. Called once per heartbeat.
+    mutating func standsInTheWay(_ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+        survey.expire(now: state.now)
+        let since = survey.alternativeSince.take() ?? state.now
+        guard let configuration = state.membership.current, transfer == nil, !state.isStopping,
+            membershipWork.stepDownDeadline == nil, !canCommit(state)
+        else { return false }
         survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
-        // No other leader could make these store anything.
-        let unable = progress.filter { ($0.cannotStore || $0.facts.isBacklogged) && !copies.isSilent($0.peer) }.map(
-            \.peer)
-        let reports = survey.reports.filter { !copies.isSilent($0.key) }.mapValues {
-            $0.filter { !unable.contains($0) }
-        }
-        let successor = fittestSuccessor(state, includesNever: true) { peer in
-            !copies.isAbsent(peer.peer) && reports[peer.peer].map { copies.suffice($0.contains) } == true
-        }
+        guard !successors(state).contains(where: { couldCommit($0, state) == true }) else { return false }
+        let copies = DataCopies(configuration, progress, state)
+        let reports = reports(copies)
         // A witness that follows this leader refuses its vote to the others.
         let blocksOthers = reports.contains { reporter, reached in
             let candidates = reached.filter { configuration.isVoter($0) && copies.keepsData($0) }
@@ -69,31 +95,15 @@ extension LeaderRules {
             return !copies.keepsData(reporter) && others.contains(where: candidates.contains)
                 && copies.suffice(others.contains)
         }
-        guard successor != nil || blocksOthers || couldCommitAlone(reports, copies) else {
-            survey.alternativeSince = nil
-            return false
-        }
-        // When a zone returns, others may notice it before this leader's next attempt to connect.
-        let since = survey.alternativeSince ?? state.now
+        guard blocksOthers || couldCommitAlone(reports, copies) else { return false }
         survey.alternativeSince = since
-        guard state.now - since >= state.settings.maximumBackoff + state.timing.electionTimeout.upperBound else {
-            return false
-        }
-        survey.alternativeSince = nil
-        let stalled = progress.map(\.peer).filter { id in
-            copies.keepsData(id) && copies.isAbsent(id) && !copies.isSilent(id) && !unable.contains(id)
-        }
-        state.reach.noteStalled(stalled, now: state.now)
-        if !stalled.isEmpty { state.resignations.note(now: state.now, decliningFor: ReachProbe.stallMemory) }
-        guard let successor else {
-            let reasons = [silentVoters(state)].filter { !$0.isEmpty } + stalled.map { "node \($0) stores nothing" }
-            effects.warn(
-                "term \(state.currentTerm): steps down because other voters reach more members that store entries: \(reasons.joined(separator: ", "))"
-            )
-            return true
-        }
-        pass(to: successor, .lacksCopies, nil, state, &effects)
-        return false
+        guard state.now - since >= reconnectionTime(state) else { return false }
+        let reasons =
+            [silentVoters(state)].filter { !$0.isEmpty } + stalledMembers(state).map { "node \($0) stores nothing" }
+        effects.warn(
+            "term \(state.currentTerm): steps down because other voters reach more members that store entries: \(reasons.joined(separator: ", "))"
+        )
+        return true
     }
 
     /// Whether a voter that gets only heartbeats reaches enough members without this leader. No transfer to it can
@@ -105,21 +115,11 @@ extension LeaderRules {
             else { return false }
             // Only faster writes end the report of a slow disk, and none arrives. So that report only delays.
             let idleTime = copies.now - peer.presence.advancedAt
-            if peer.facts.declinesLeadership, idleTime < ReachProbe.stallMemory { return false }
+            if peer.facts.writeTime > copies.timeout.lowerBound, idleTime < ReachProbe.stallMemory { return false }
             // A snapshot may take long, and would begin again under another leader.
             if case .snapshot = peer.state { return false }
             // If the voter's own disk hangs, the others do not report it as reached.
             return copies.suffice { $0 != copies.me && reached.contains($0) && reports[$0]?.contains(id) != false }
         }
-    }
-
-    /// Whether a successor would meet the policy. Otherwise it would only pass leadership back. A release that does not
-    /// report whom it reaches is trusted after a while.
-    func wouldMeetPolicy(_ peer: NodeID, _ state: borrowing NodeState) -> Bool {
-        guard let configuration = state.membership.current, configuration.policy.durableZones > 1 else { return true }
-        guard let reached = survey.reports[peer] else {
-            return survey.age(now: state.now) >= state.timing.electionTimeout.upperBound
-        }
-        return DataCopies(configuration, progress, state).suffice(reached.contains)
     }
 }

@@ -10,8 +10,11 @@ struct Presence: Sendable {
     private(set) var advancedAt: Instant
     /// When it was last seen to be late with entries.
     var stalledAt: Instant?
-    /// The same by the measure of a healthy disk, however slow the leader's own is.
-    var laggedAt: Instant?
+    /// When it last had a fault that the leader lacked.
+    var worseAt: Instant?
+    /// Since when it should rather lead; see ``LeaderRanking``.
+    var outranksSince: Instant?
+    var link = LinkRecord()
     /// Since when it has been of no use as a voter, without being steady for long in between.
     var failingSince: Instant?
     /// Since when it has not been known to reach a majority of the voters.
