@@ -26,7 +26,7 @@ struct BalanceRulesTests {
         var hosts = beats.sorted { $0.key < $1.key }.map { BalanceRules.Host($0.key, $0.value, leaderZones: []) }
         let own = hosts.remove(at: Int(id.rawValue) - 1)
         var rules = BalanceRules(own: own, others: hosts, links: links, balances: true)
-        return rules.successor(among: hosts.map(\.id), unwell: unwell, voters: [1, 2, 3])
+        return rules.successor(among: hosts.map(\.id), unwell: unwell, onProbation: [], voters: [1, 2, 3])
     }
 
     @Test("A host between near and far neither gets a group nor gives one up")
@@ -50,6 +50,23 @@ struct BalanceRulesTests {
         #expect(successor(of: 3, beats) == nil)
         beats[3]?.unreachable = [2]
         #expect(successor(of: 3, beats) == nil)
+    }
+
+    @Test("Each time that a link breaks again, it stays on probation for twice as long")
+    func probation() {
+        var (links, now) = (LinkHistory(), Instant.zero)
+        let sound = beats(thirdAt: 60)
+        var broken = sound
+        broken[1]?.unreachable = [2]
+        for expected in [60, 120, 240] {
+            links.note(HostLinks(broken), now: now, patience: .zero)
+            let end = now + .seconds(expected)
+            repeat {
+                now += .seconds(1)
+                links.note(HostLinks(sound), now: now, patience: .zero)
+            } while !links.healed.isEmpty
+            #expect(now == end)
+        }
     }
 
     @Test("A longer round trip counts once it has lasted for a whole period")

@@ -2,9 +2,8 @@ internal import Raft
 
 /// Decides which groups a host hands to other leaders.
 ///
-/// Drains and the zones for leaders count first. Among equal hosts, a group goes to one that is linked with all its running
-/// voters, then to one near a quorum, and then to one that leads fewer. No step undoes what an earlier one would do, so the
-/// leaders come to rest.
+/// It tells ``LeaderRanking`` what the beats say about the hosts. Among the hosts that rank equal, a group goes to one that
+/// leads fewer.
 struct BalanceRules {
     struct Host {
         let id: NodeID
@@ -19,6 +18,13 @@ struct BalanceRules {
             let isInZone = leaderZones.isEmpty || beat.zone.map(leaderZones.contains) == true
             rank = beat.isDraining ? 2 : isInZone ? 0 : 1
             leaderCount = min(beat.leaderCount, 1 << 30)
+        }
+
+        fileprivate func voter(isCutOff: Bool) -> LeaderRanking.Voter {
+            var voter = LeaderRanking.Voter(id)
+            (voter.health, voter.isPermitted) = (rank == 2 ? .leaving : .sound, rank == 0)
+            voter.missedCount = isCutOff ? 1 : 0
+            return voter
         }
     }
 
@@ -58,7 +64,9 @@ struct BalanceRules {
         self.links = links
         self.balances = balances
         share = Share(of: own, beside: others.filter { $0.rank == own.rank })
-        isNetworkEven = links.doubtful.isEmpty && links.current.longestRoundTrip <= QuorumDistances.noise
+        isNetworkEven =
+            links.current.broken.isEmpty && links.healed.isEmpty
+            && links.current.longestRoundTrip <= QuorumDistances.noise
     }
 
     private var isDraining: Bool { own.rank == 2 }
@@ -84,22 +92,33 @@ struct BalanceRules {
                 && electable.contains($0.id)
         }
         let unwell = able.filter { $0.wouldLeadWorse || $0.stall != nil }.map(\.id) + status.differingMembers
-        return successor(among: able.map(\.id), unwell: unwell, voters: voters)
+        let doubted = able.filter { $0.probationEnd ?? .zero > links.now }.map(\.id)
+        return successor(among: able.map(\.id), unwell: unwell, onProbation: doubted, voters: voters)
     }
 
     /// - Parameter unwell: the members that would pass the leadership on again, because of their disk or their state.
-    mutating func successor(among able: [NodeID], unwell: [NodeID], voters: [NodeID]) -> NodeID? {
+    mutating func successor(among able: [NodeID], unwell: [NodeID], onProbation: [NodeID], voters: [NodeID]) -> NodeID?
+    {
         let distances = knownDistances[voters] ?? links.current.distances(of: voters)
         knownDistances[voters] = distances
-        let fit = others.filter { able.contains($0.id) && voters.contains($0.id) }
-        guard let rank = fit.map(\.rank).min() else { return nil }
-        let best = fit.filter { $0.rank == rank }
-        var targets: [Host] = []
-        if rank < own.rank {
-            let linked = best.filter { !links.current.broken.separates($0.id, fromAnyOf: voters) }
-            targets = distances.nearest(of: linked.isEmpty ? best : linked)
-        } else if rank == own.rank, !isDraining {
-            targets = betterHosts(among: best.filter { !unwell.contains($0.id) }, voters: voters, distances)
+        // Only whether a link is broken counts. No host sees all links, so by their number two could each think the other
+        // better. A host before 0.6.0 ignores links, and would hand the group back.
+        let isCutOff = links.lasting.separates(own.id, fromAnyOf: voters) && links.current.areReported(by: voters)
+        let candidates = others.filter { able.contains($0.id) && voters.contains($0.id) }.map { host in
+            var voter = host.voter(isCutOff: links.current.broken.separates(host.id, fromAnyOf: voters))
+            if unwell.contains(host.id), voter.health == .sound { voter.health = .slow }
+            voter.isOnProbation = onProbation.contains(host.id) || links.healed.separates(host.id, fromAnyOf: voters)
+            return voter
+        }
+        let leader = own.voter(isCutOff: isCutOff)
+        let ranking = LeaderRanking(leader: leader, candidates: candidates, distances: distances)
+        var targets = hosts(ranking.best(of: candidates.filter { ranking.advantage(of: $0) != nil }))
+        if targets.isEmpty, !isCutOff {
+            let near = hosts(ranking.best(of: ranking.equals + [leader]))
+            // Hosts that the network rules out lead nothing, and would lower the mean below what the others can reach.
+            let alike = candidates.count { $0.health == .sound && $0.isPermitted == leader.isPermitted }
+            let share = near.count == alike ? share : Share(of: own, beside: near)
+            targets = near.filter { share.allowsMove(from: own, to: $0) }
         }
         guard let chosen = targets.min(by: { $0.leaderCount < $1.leaderCount }),
             let at = others.firstIndex(where: { $0.id == chosen.id })
@@ -109,26 +128,7 @@ struct BalanceRules {
         return chosen.id
     }
 
-    /// The hosts of this host's rank that should rather lead a group.
-    private func betterHosts(among equals: [Host], voters: [NodeID], _ distances: QuorumDistances) -> [Host] {
-        // A host before 0.6.0 only counts, and would hand the group back.
-        if links.lasting.separates(own.id, fromAnyOf: voters), links.current.areReported(by: voters) {
-            // Fewer broken links are not enough. No host sees all links, so two could each think the other better.
-            return distances.nearest(of: equals.filter { !links.current.broken.separates($0.id, fromAnyOf: voters) })
-        }
-        guard !distances.isMeasuring else { return [] }
-        let linked = equals.filter { !links.doubtful.separates($0.id, fromAnyOf: voters) }
-        let near = distances.nearest(of: linked + [own]).filter { $0.id != own.id }
-        if distances.isFar(own.id, comparedWith: near.map(\.id)) { return near }
-        // Hosts that the network rules out lead nothing, and would lower the mean below what the others can reach.
-        let share = near.count == equals.count ? share : Share(of: own, beside: near)
-        return near.filter { share.allowsMove(from: own, to: $0) }
-    }
-}
-
-extension QuorumDistances {
-    fileprivate func nearest(of hosts: [BalanceRules.Host]) -> [BalanceRules.Host] {
-        let ids = hosts.map(\.id)
-        return hosts.filter { isNear($0.id, comparedWith: ids) }
+    private func hosts(_ voters: [LeaderRanking.Voter]) -> [Host] {
+        others.filter { host in voters.contains { $0.id == host.id } }
     }
 }
