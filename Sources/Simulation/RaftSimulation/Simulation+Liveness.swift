@@ -221,7 +221,7 @@ extension Simulation {
     }
 
     /// Invariant L10: A member that must never lead yields to a caught-up voter. Leadership moves to an available
-    /// preferred member or zone, and stays. One that was slow or lost its entries may have to wait: see
+    /// preferred member or zone, and stays. One that is on probation or has a slow disk has to wait: see
     /// `docs/reference/cluster.md`.
     private func settle(_ core: [SimulatedNode]) throws(Violation) {
         func rank(_ node: SimulatedNode) -> LeadershipPreference? {
@@ -231,29 +231,34 @@ extension Simulation {
         let voters = core.filter { $0.node?.status.configuration?.isVoter($0.id) == true }
         let isMixed = Set(voters.map(rank)).count > 1
         guard isMixed else { return }
+        let settings = profile.configuration
+        func awaitLeader(within usual: Duration, _ problem: String, where isWanted: (LeadershipPreference?) -> Bool)
+            throws(Violation)
+        {
+            func isLeading() -> Bool { leader(of: core).map { isWanted(rank($0)) } ?? false }
+            func isHeldBack() -> Bool {
+                let wanted = voters.filter { isWanted(rank($0)) }.map(\.id)
+                return (leader(of: core)?.node?.status.peers ?? []).contains { peer in
+                    wanted.contains(peer.id)
+                        && (peer.wouldLeadWorse || peer.declinesLeadership || peer.probationEnd != nil)
+                }
+            }
+            // The leader may hear only later that a voter is on probation, if that has just come back.
+            try wait(until: scheduler.now + usual, "L10", problem) { isLeading() || isHeldBack() }
+            guard !isLeading() else { return }
+            // A disk that was slow must show a fast write. A leader whose entries were lost doubts its links for a minute.
+            if guest == nil { try commitWrite(among: core, "L2", "a further write did not succeed") }
+            let longestProbation = min(.seconds(60), settings.steadyInterval * 12) * 64
+            try wait(until: scheduler.now + usual + max(longestProbation, .seconds(60)), "L10", problem) { isLeading() }
+        }
         if voters.contains(where: { rank($0) != .never }) {
-            try wait(
-                until: scheduler.now + timeout * 30 + .seconds(1), "L10", "a member with preference never still leads"
-            ) { [self] in leader(of: core).map { rank($0) != .never } ?? false }
+            try awaitLeader(within: timeout * 30 + .seconds(1), "a member with preference never still leads") {
+                $0 != .never
+            }
         }
         guard voters.contains(where: { rank($0) == .preferred }) else { return }
-        let settings = profile.configuration
-        var limit = (settings.steadyInterval + settings.preferenceInterval) * 3 + timeout * 30
-        func isPreferredLeading() -> Bool { leader(of: core).map { rank($0) == .preferred } ?? false }
-        func isVoterHeldBack() -> Bool {
-            let peers = leader(of: core)?.node?.status.peers ?? []
-            return peers.contains { $0.wouldLeadWorse && voters.map(\.id).contains($0.id) }
-        }
-        // The leader may hear only later that a voter declines, if that has just come back.
-        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") {
-            isPreferredLeading() || isVoterHeldBack()
-        }
-        if isVoterHeldBack() {
-            // A disk that was slow must show two fast writes. A leader whose entries were lost waits up to 64 minutes.
-            for _ in 0..<2 where guest == nil { try commitWrite(among: core, "L2", "a further write did not succeed") }
-            limit += .seconds(64 * 60)
-        }
-        try wait(until: scheduler.now + limit, "L10", "no preferred member leads") { isPreferredLeading() }
+        let limit = (settings.steadyInterval + settings.preferenceInterval) * 3 + timeout * 30
+        try awaitLeader(within: limit, "no preferred member leads") { $0 == .preferred }
         try converge(core, "L4", "the logs did not converge after the leadership transfer")
     }
 

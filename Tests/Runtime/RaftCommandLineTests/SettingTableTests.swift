@@ -78,9 +78,9 @@ struct SettingTableTests {
 
     @Test("Leadership follows the writes only on request, and not within seconds")
     func followWrites() throws {
-        #expect(try configuration(Self.complete).keyValue.followsWritesAfter == nil)
+        #expect(try configuration(Self.complete).node.followsWritesAfter == nil)
         let following = try configuration(Self.complete, environment: ["RAFT_FOLLOW_WRITES": "2m"])
-        #expect(following.keyValue.followsWritesAfter == .seconds(120))
+        #expect(following.node.followsWritesAfter == .seconds(120))
         let error = #expect(throws: Failure.self) { try configuration(Self.complete + ["--follow-writes", "9s"]) }
         #expect(error?.message.contains("must be 10s to 1d") == true)
     }

@@ -312,7 +312,9 @@ extension ElectionChecker.Watch {
             let slow = pace.longestWrite(pausedUntil: pausedUntil)
         {
             let limit = max(limits.minimumTimeout, own.minimumTimeout, slow)
-            if now - since > limits.late(limit * 4) || now - max(since, matchedSince ?? now) > limits.late(limit) {
+            // It may try to hand over before it steps down.
+            let end = passesSince > since ? now - limits.minimumTimeout : now
+            if end - since > limits.late(limit * 4) || end - max(since, matchedSince ?? now) > limits.late(limit) {
                 return "its disk has not responded for \((now - since) / 1_000_000) ms"
             }
         }

@@ -137,7 +137,7 @@ package final class MaintenanceSimulation {
             world.leader(of: world.nodes).map { !distances.isFar($0.id, comparedWith: able) } ?? false
         }
         try world.run(for: .seconds(10))
-        // A member whose entries were not stored declines the leadership for some minutes.
+        // A member that has lost the leadership through a fault is on probation for some minutes.
         let deadline = world.scheduler.now + .seconds(300)
         while !isSettled() {
             guard world.scheduler.now < deadline else { throw world.failed("L20", "a far node keeps leading") }

@@ -18,7 +18,7 @@ struct TableTests {
         case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
             appendRead
         case tick, electionTimeout
-        case overslept, paused, commitWaiters
+        case overslept, paused, commitWaiters, wrote
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
         case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies, logUnreadable
 
@@ -63,6 +63,7 @@ struct TableTests {
             case .local(.tick): [.tick, .electionTimeout]
             case .local(.overslept): [.overslept]
             case .local(.paused): [.paused]
+            case .local(.wrote): [.wrote]
             case .local(.commitWaiters): [.commitWaiters]
             case .peer(.request(.snapshot, _)): [.snapshot]
             case .peer(.reply(.snapshot, _)): [.snapshotReply]
@@ -148,6 +149,7 @@ struct TableTests {
             case .tick, .electionTimeout: return .tick
             case .overslept: return .overslept(.seconds(9))
             case .paused: return .paused(.ms(200))
+            case .wrote: return .local(.wrote(1, near: 2))
             case .commitWaiters: return .commitWaiters(arePresent: false)
             case .snapshot: return request(.snapshot(piece(of: manifest(7, 4), term: 5, leader: 2, stream: stream)))
             case .snapshotReply:
@@ -286,6 +288,7 @@ struct TableTests {
         .digested: Array(repeating: drop, count: 5),
         .commitWaiters: Array(repeating: drop, count: 5),
         .paused: Array(repeating: drop, count: 5),
+        .wrote: Array(repeating: drop, count: 5),
         .applyFailed: [
             Cell(.become(machine)), Cell(.become(machine)), Cell(.become(machine)),
             Cell(.become(machine), "end streams"), Cell(.become(machine)),

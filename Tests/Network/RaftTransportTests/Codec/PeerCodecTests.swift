@@ -161,6 +161,7 @@ struct PeerCodecTests {
                 reply.neededState = 7
                 reply.lastApplied = zone.map { _ in flag ? 9 : 0 }
                 reply.pauseMilliseconds = 450
+                (reply.writeMilliseconds, reply.failedLinkCount) = (510, 2)
                 reply.missingPeers = flag ? [2, 300] : []
                 reply.roundTrips = flag ? [1: .zero, 7: .microseconds(61_234)] : [:]
                 reply.isTrapped = flag

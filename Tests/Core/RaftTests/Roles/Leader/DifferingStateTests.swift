@@ -42,7 +42,7 @@ struct DifferingStateTests {
     func handsOver() throws {
         let desk = try leader([1: 9, 2: 7, 3: 7])
         Places.stall(.ms(100), desk, beating: [2, 3])
-        #expect(desk.rules.transfer?.cause == .differs)
+        #expect(desk.rules.transfer?.cause == .outranked(.health, .differs))
     }
 
     @Test("A digest that the program has not written only reports a member", arguments: [1, 2] as [NodeID])

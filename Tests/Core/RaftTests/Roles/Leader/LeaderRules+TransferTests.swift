@@ -198,7 +198,7 @@ struct LeaderRulesTransferTests {
         let own = try Self.leader([1: .never, 2: .never])
         let acts = Self.pass(.ms(200), own)
         #expect(acts.contains(Self.order(3)) && !acts.contains(Self.order(2)))
-        #expect(own.rules.transfer?.cause == .neverLeads)
+        #expect(own.rules.transfer?.cause.criterion == .permission)
         Self.pass(.seconds(1), own)
         #expect(own.rules.transfer == nil)
         #expect(!Self.pass(.seconds(5), own).contains(Self.order(3)), "three election timeouts")
@@ -293,7 +293,7 @@ struct LeaderRulesTransferTests {
         desk.now += desk.state.settings.heartbeatInterval
         let acts = desk.step([.tick]).acts
         #expect(acts.contains(Self.order(3)))
-        #expect(desk.rules.transfer?.cause == .isFull)
+        #expect(desk.rules.transfer?.cause == .outranked(.health, .full))
     }
 
     @Test("A leader with a full disk stays if no voter has free space, and accepts commands again once it has")

@@ -57,7 +57,7 @@ struct TrappedMemberTests {
         #expect(desk.rules.transfer == nil)
         heartbeat(desk, after: [beats(2)])
         #expect(desk.rules.transfer?.target == 2)
-        #expect(desk.rules.transfer?.cause == .isTrapped)
+        #expect(desk.rules.transfer?.cause == .outranked(.health, .trapped))
     }
 
     @Test("A leader that needs a repair prefers a trapped successor to a full one")

@@ -117,7 +117,7 @@ struct LeaderRulesZonesTests {
         pass(.seconds(4), desk, reaching: reaching)
         #expect(asks(desk) && desk.rules.transfer == nil)
         pass(.ms(500), desk, reaching: reaching)
-        #expect(desk.rules.transfer?.target == 2 && desk.rules.transfer?.cause == .lacksCopies)
+        #expect(desk.rules.transfer?.target == 2 && desk.rules.transfer?.cause.criterion == .commits)
     }
 
     @Test("It stays if the others lack the zone, too, or a majority, and stops asking when the zone is back")
