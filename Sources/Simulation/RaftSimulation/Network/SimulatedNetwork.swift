@@ -38,7 +38,11 @@ package final class SimulatedNetwork: @unchecked Sendable {
     @exclusivity(unchecked) private var receivers: [NodeID: (receiver: any PeerReceiver, lifetime: ProcessLifetime)] =
         [:]
     private var links: [SimulatedLink] = []
+    /// The directions that lose all messages: those of ``setCut(_:)`` and those of ``setLastingCut(_:)``.
     private(set) var cut: Set<Pair> = []
+    private var passingCut: Set<Pair> = []
+    private var lastingCut: Set<Pair> = []
+    var narrowLinks = NarrowLinks()
     /// Whether cuts may reset and refuse connections, as firewalls do, and whether the current cut does.
     var mayRefuse = false
     private var cutsRefuse = false
@@ -85,6 +89,18 @@ package final class SimulatedNetwork: @unchecked Sendable {
     // MARK: Faults
 
     func setCut(_ pairs: Set<Pair>) {
+        passingCut = pairs
+        applyCut(passingCut.union(lastingCut))
+    }
+
+    /// For ``LastingFaults``, whose cuts come and go whatever other faults do.
+    func setLastingCut(_ pairs: Set<Pair>) {
+        guard pairs != lastingCut else { return }
+        lastingCut = pairs
+        applyCut(passingCut.union(lastingCut))
+    }
+
+    private func applyCut(_ pairs: Set<Pair>) {
         cut = pairs
         cutsRefuse = !pairs.isEmpty && mayRefuse && breaks.next() % 4 == 0
         if cutsRefuse {
@@ -117,7 +133,14 @@ package final class SimulatedNetwork: @unchecked Sendable {
     /// Whether messages that are sent now arrive, in both directions.
     func carries(_ a: NodeID, _ b: NodeID) -> Bool {
         !isCut(a, b)
-            && [Pair(from: a, to: b), Pair(from: b, to: a)].allSatisfy { clogged[$0] ?? 0 < scheduler.nanoseconds }
+            && [Pair(from: a, to: b), Pair(from: b, to: a)].allSatisfy {
+                clogged[$0] ?? 0 < scheduler.nanoseconds && narrowLinks.carries($0)
+            }
+    }
+
+    /// Whether a small request that is sent now gets its reply.
+    package func reaches(_ from: NodeID, _ to: NodeID) -> Bool {
+        !isCut(from, to) && !narrowLinks.isStalled(Pair(from: from, to: to))
     }
 
     /// Releases all observers at the end of the run.
@@ -260,6 +283,7 @@ package final class SimulatedNetwork: @unchecked Sendable {
         guard let peer = link.toLifetime else { return }
         let isCall = if case .forward = request { true } else { false }
         pass(Traffic(request, to: link.to)) { [self] in
+            guard fits(request, on: link) else { return }
             deliver(
                 request.contentBytes, from: link.from.node, to: link.to, lifetime: peer, callOn: isCall ? link : nil
             ) { [self] in
@@ -274,6 +298,19 @@ package final class SimulatedNetwork: @unchecked Sendable {
                 receiver.receive(request, reply: SimulatedReply(network: self, link: link, lifetime: lifetime))
             }
         }
+    }
+
+    /// Whether a request passes the narrow links. Replies are always small enough.
+    private func fits(_ request: PeerRequest, on link: SimulatedLink) -> Bool {
+        guard let connection = link.connection else { return true }
+        let fate = narrowLinks.send(request.contentBytes, on: connection)
+        if fate == .stalls {
+            scheduler.schedule(after: NarrowLinks.stallTimeout) { [self] in
+                narrowLinks.replace(connection)
+                for link in links where link.connection == connection { sever(link, "no answer from node \(link.to)") }
+            }
+        }
+        return fate == .passes
     }
 
     func reply(_ reply: PeerReply, on link: SimulatedLink) {
@@ -385,6 +422,13 @@ private final class SimulatedTransport: Transport, @unchecked Sendable {
         return link
     }
 
+    func connectForSnapshot(to peer: NodeID, at address: String, observer: any PeerLinkObserver) -> any PeerLink {
+        let link = SimulatedLink(network: network, from: lifetime, to: peer, observer: observer)
+        link.isForSnapshots = true
+        network.open(link, at: address)
+        return link
+    }
+
     func probe(_ peer: NodeID, at address: String, refused: @escaping @Sendable () -> Void) {
         network.probe(peer, from: lifetime, refused: refused)
     }
@@ -397,6 +441,7 @@ final class SimulatedLink: PeerLink, @unchecked Sendable {
     let from: ProcessLifetime
     let to: NodeID
     var toLifetime: ProcessLifetime?
+    var isForSnapshots = false
     /// The hello of the node that opened the link.
     var hello: Hello?
     private(set) var isOpen = false
@@ -418,6 +463,11 @@ final class SimulatedLink: PeerLink, @unchecked Sendable {
         // Some links behave like those to an earlier release.
         peer.takesForwardedBatches = !peer.incarnation.rawValue.isMultiple(of: 4)
         observer?.linkOpened(to: peer)
+    }
+
+    /// Nil until the link has opened.
+    var connection: NarrowLinks.Connection? {
+        toLifetime.map { NarrowLinks.Connection(from: from, to: $0, isForSnapshots: isForSnapshots) }
     }
 
     var hears: Bool { isOpen || late != nil }
