@@ -36,6 +36,8 @@ struct LanguageTests {
             ("node 1 runs with release 9", "cluster versions are"), ("zones east are 1 ms apart", "\"and\""),
             ("from now on it rains", "network takes"), ("ask 1 to keep 2 copies warm", "unexpected \"warm\""),
             ("expect A is on 1", "disks of"), ("put 1 values of 99999999999 bytes at 1", "at most"),
+            ("cut 1 from 2 for 8 s in every 8 s", "longer than the fault"), ("cut 1 from 2 above 1400", "\"bytes\""),
+            ("cut zone", "the name of a zone"), ("disk of 1 takes 1..2 s for ever", "a time"),
         ])
     func unreadable(line: String, reason: String) {
         let failure = failure("\(line)")
@@ -131,6 +133,40 @@ struct LanguageTests {
         #expect(failure?.line == 4 + lines.split(separator: "\n").count)
         #expect(failure?.reason.contains(reason) == true, "\(String(describing: failure))")
         #expect(failure?.nodes.count == 3)
+    }
+
+    static let lastingFaults = [
+        // A cut heals by itself.
+        "cut 1 from 3 for 2 s\nput x=1 at 1\nexpect node 3: commit at most 2 for 1900 ms\nwithin 3 s all agree",
+        // It comes back, until it is healed.
+        """
+        cut zone east -> zone south for 1 s in every 5 s\nput x=1 at 1\nwait 4900 ms\nexpect all agree\nwait 200 ms
+        put x=2 at 1\nexpect node 3: commit at most 3 for 800 ms\nheal\nwait 4200 ms\nput x=3 at 1\nwait 300 ms
+        expect all agree
+        """,
+        // Small entries pass, until a large one stalls the connection. The next one stalls too, unless the fault has ended.
+        """
+        cut 1 from 3 above 1400 bytes for 3 s\nput x=1 at 1\nwait 300 ms\nexpect all agree
+        put 1 values of 2000 bytes at 1\nwait 100 ms\nmark M\nwait 5700 ms\nexpect no heartbeat replies 3 -> 1 since M
+        expect node 3: commit at most 3\nwithin 2 s all agree
+        """,
+        """
+        cut 1 from 3 above 1400 bytes\nput 1 values of 2000 bytes at 1\nwait 1 s\nmark M
+        expect node 3: durable at most 2 for 6 s\nexpect at least 1 append replies 3 -> 1 since M
+        """,
+        // A disk recovers.
+        """
+        disk of 3 takes 900..910 ms for 2 s\nput x=1 at 1\nexpect node 3: durable at most 2 for 800 ms\nwait 2 s
+        put x=2 at 1\nwithin 100 ms node 3: durable 4
+        """,
+    ]
+
+    @Test("Faults end, recur and spare small messages as their statements say", arguments: lastingFaults)
+    func lasting(lines: String) {
+        let settings = "nodes 3\nincarnations are not bound\nnode 1 is in zone east\nnode 3 is in zone south"
+        let start = "start all\nlet only 1 campaign\nwait until node 1 leads\nwait 1 s"
+        let failure = failure("\(start)\n\(lines)\nlet all campaign\nfinally converge", settings: settings)
+        #expect(failure == nil)
     }
 
     static let ghosts = "nodes 3\nreal 1\nelection timeout 5..10 s\nnodes 1 2 begin term 1, log 2@1"

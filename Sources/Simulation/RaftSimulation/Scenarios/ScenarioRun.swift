@@ -56,7 +56,11 @@ final class ScenarioRun: @unchecked Sendable {
             try process(statement)
         case .startWith(let set, let options): try start(set, with: options)
         case .lasting(let change): try make(change)
-        case .cut, .split, .heal, .filter, .letPass, .letAllPass, .release: try network(statement)
+        case .cut, .lastingCut, .split, .heal, .filter, .letPass, .letAllPass, .release: try network(statement)
+        case .lastingSlowDisk(let set, let latency, let course):
+            for id in try resolve(set) {
+                world.lastingFaults.begin(LastingFault(.slowDisk(id, nanoseconds: latency), course))
+            }
         case .session, .close, .retry, .acknowledge: try sessions(statement)
         case .put(.one(let key, let value), let at, let session?, let name):
             guard world.calls.put(key, value, in: session, at: try running(at), name: name) else {
@@ -124,7 +128,14 @@ final class ScenarioRun: @unchecked Sendable {
         case .all: world.settings.ids
         case .others: world.settings.ids.filter { !besides.contains($0) }
         case .names(let names): try names.map(resolve)
+        case .zone(let zone): try members(of: zone)
         }
+    }
+
+    private func members(of zone: String) throws -> [NodeID] {
+        let ids = world.settings.ids.filter { world.settings.places[$0]?.zone == zone }
+        guard !ids.isEmpty else { throw Untrue(reason: "no node is in zone \(zone)") }
+        return ids
     }
 
     /// All pairs of a node in `from` with a different node in `to`.
@@ -133,6 +144,11 @@ final class ScenarioRun: @unchecked Sendable {
         if case .others = from { ends.0 = try resolve(from, besides: ends.1) }
         if case .others = to { ends.1 = try resolve(to, besides: ends.0) }
         return Set(ends.0.flatMap { a in ends.1.filter { $0 != a }.map { .init(from: a, to: $0) } })
+    }
+
+    private func directions(_ from: NodeSet, _ to: NodeSet, isOneWay: Bool) throws -> Set<SimulatedNetwork.Pair> {
+        let way = try pairs(from, to)
+        return isOneWay ? way : way.union(way.map { .init(from: $0.to, to: $0.from) })
     }
 
     private func running(_ name: NodeName) throws -> RaftNode<SimulatedStore> {
@@ -211,9 +227,11 @@ final class ScenarioRun: @unchecked Sendable {
 
     private func network(_ statement: Statement) throws {
         switch statement {
-        case .cut(let from, let to, let isOneWay):
-            let way = try pairs(from, to)
-            world.cut(isOneWay ? way : way.union(way.map { .init(from: $0.to, to: $0.from) }))
+        case .cut(let from, let to, let isOneWay): world.cut(try directions(from, to, isOneWay: isOneWay))
+        case .lastingCut(let from, let to, let isOneWay, let maximumBytes, let course):
+            let pairs = try directions(from, to, isOneWay: isOneWay)
+            let kind: LastingFault.Kind = maximumBytes.map { .narrow(pairs, maximumBytes: $0) } ?? .cut(pairs)
+            world.lastingFaults.begin(LastingFault(kind, course))
         case .split(let sides):
             for (a, side) in sides.enumerated() {
                 for (b, other) in sides.enumerated() where a != b { world.cut(try pairs(side, other)) }
@@ -462,9 +480,7 @@ final class ScenarioRun: @unchecked Sendable {
 
     func make(_ change: LastingChange) throws {
         if case .distance(_, let (first, second)?) = change {
-            for zone in [first, second] where !world.settings.places.values.contains(where: { $0.zone == zone }) {
-                throw Untrue(reason: "no node is in zone \(zone)")
-            }
+            for zone in [first, second] { _ = try members(of: zone) }
         }
         world.make(change)
     }

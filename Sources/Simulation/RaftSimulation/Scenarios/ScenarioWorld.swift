@@ -15,6 +15,7 @@ final class ScenarioWorld: @unchecked Sendable {
     let calls: ScenarioCalls
     /// One for each member. That of a ghost does not run.
     let nodes: [SimulatedNode]
+    let lastingFaults: LastingFaults
     private(set) var ghosts: [NodeID: Ghost] = [:]
     private let members: ClusterConfiguration
     private var cuts: Set<SimulatedNetwork.Pair> = []
@@ -45,6 +46,7 @@ final class ScenarioWorld: @unchecked Sendable {
                 log: { _ in })
             return SimulatedNode(setting, scheduler: scheduler, network: network, checker: checker)
         }
+        lastingFaults = LastingFaults(scheduler: scheduler, network: network, nodes: nodes)
         checker.witnesses = settings.witnesses
         checker.fewestCopies = members.policy.durableZones
         checker.watchTime { [unowned scheduler] in scheduler.nanoseconds }
@@ -209,6 +211,7 @@ final class ScenarioWorld: @unchecked Sendable {
     }
 
     func heal() {
+        lastingFaults.end { $0.slowNode == nil }
         cuts = []
         network.setCut([])
     }
@@ -237,6 +240,7 @@ final class ScenarioWorld: @unchecked Sendable {
     /// Ends all faults. Ghosts become real nodes with the state that they have claimed.
     func endFaults(without: Set<NodeID>) throws {
         traffic.letAllPass()
+        lastingFaults.end()
         heal()
         network.profile.lossPerMille = 0
         for node in nodes where !without.contains(node.id) {

@@ -27,6 +27,10 @@ indirect enum Statement: Sendable {
     case letAllPass
     case release(TrafficControl.Order)
 
+    // Faults with a course of their own. Without `maximumBytes`, the links lose all messages.
+    case lastingCut(from: NodeSet, to: NodeSet, isOneWay: Bool, maximumBytes: Int?, LastingFault.Course)
+    case lastingSlowDisk(NodeSet, ClosedRange<Int64>, LastingFault.Course)
+
     // Distances and speeds.
     case lasting(LastingChange)
 
@@ -78,6 +82,7 @@ enum NodeName {
 
 enum NodeSet {
     case names([NodeName])
+    case zone(String)
     case all
     /// All nodes that are not named at the other end of the connection.
     case others

@@ -233,7 +233,8 @@ extension StatementParser {
             if take("fails") || take("fail") { return .disk(victims, .fails) }
             if takePhrase("is lost") { return .disk(victims, .isLost) }
             guard take("takes") || take("take") else { throw expected("hangs, goes on, fails, is lost or takes") }
-            return .disk(victims, .takes(try nanoseconds()))
+            let latency = try nanoseconds()
+            return try course().map { .lastingSlowDisk(victims, latency, $0) } ?? .disk(victims, .takes(latency))
         }
         if take("recover") { return .recover(try node()) }
         if takePhrase("builds of") {
@@ -264,13 +265,31 @@ extension StatementParser {
         return nil
     }
 
-    mutating func network() throws(Failure) -> Statement? {
-        if take("cut") {
-            let from = try nodes()
-            if take("->") { return .cut(from: from, to: try nodes(), isOneWay: true) }
-            try require("from")
-            return .cut(from: from, to: try nodes(), isOneWay: false)
+    /// Parses `for 45 s` or `for 3 s in every 15 s`, if that follows.
+    private mutating func course() throws(Failure) -> LastingFault.Course? {
+        guard take("for") else { return nil }
+        let time = try duration()
+        guard takePhrase("in every") else { return .once(time) }
+        let period = try duration()
+        guard time < period, period >= .milliseconds(1) else {
+            throw Failure(reason: "the period must be longer than the fault, and at least 1 ms")
         }
+        return .recurring(time, period: period)
+    }
+
+    private mutating func cut() throws(Failure) -> Statement {
+        let from = try nodes()
+        let isOneWay = take("->")
+        if !isOneWay { try require("from") }
+        let to = try nodes()
+        let maximumBytes = take("above") ? try valueSize() : nil
+        let course = try course()
+        if maximumBytes == nil, course == nil { return .cut(from: from, to: to, isOneWay: isOneWay) }
+        return .lastingCut(from: from, to: to, isOneWay: isOneWay, maximumBytes: maximumBytes, course ?? .forGood)
+    }
+
+    mutating func network() throws(Failure) -> Statement? {
+        if take("cut") { return try cut() }
         if take("split") {
             var sides = [try nodes()]
             while take("|") { sides.append(try nodes()) }

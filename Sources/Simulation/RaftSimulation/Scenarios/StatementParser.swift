@@ -162,6 +162,7 @@ struct StatementParser {
     mutating func nodes() throws(Failure) -> NodeSet {
         if take("all") { return .all }
         if take("others") { return .others }
+        if take("zone") { return .zone(try word("the name of a zone, such as east,")) }
         var names: [NodeName] = []
         while let next, let name = name(next) {
             names.append(name)
