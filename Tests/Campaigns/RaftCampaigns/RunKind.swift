@@ -1,7 +1,7 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
 /// `batches`, which has those of `swarm`, `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``,
-/// `maintenance` for a `MaintenanceSimulation`, `routine` and `routine-crashes` for a `RoutineSimulation`, or the focus
-/// of a `ServiceSimulation`.
+/// `lasting` for a ``LastingSimulation``, `maintenance` for a `MaintenanceSimulation`, `routine` and `routine-crashes`
+/// for a `RoutineSimulation`, or the focus of a `ServiceSimulation`.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
     package let rawValue: String
@@ -22,11 +22,12 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let mistakes = RunKind(.calm, "mistakes")
     package static let operations = RunKind(.calm, "operations")
     package static let maintenance = RunKind(.calm, "maintenance")
+    package static let lasting = RunKind(.calm, "lasting")
     package static let routine = RunKind(.calm, "routine")
     package static let routineCrashes = RunKind(.calm, "routine-crashes")
     private static let campaigns = [
         hosts, repairs, service, placement, traps, messages, links, mistakes, operations, maintenance, routine,
-        routineCrashes,
+        routineCrashes, lasting,
     ]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }

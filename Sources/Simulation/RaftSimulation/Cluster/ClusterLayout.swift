@@ -30,9 +30,12 @@ package struct ClusterLayout: Hashable, Sendable {
     /// Whether the first configuration says all this. Otherwise the leader learns it from the nodes.
     var isRecorded = true
 
-    package init(zoneCount: Int = 0, durableZones: Int = 1, witness: Int = 0, delays: [Int64] = [0, 0, 0]) {
+    package init(
+        zoneCount: Int = 0, durableZones: Int = 1, witness: Int = 0, delays: [Int64] = [0, 0, 0], preferredZone: Int = 0
+    ) {
         (self.zoneCount, self.durableZones, self.witness) = (zoneCount, durableZones, witness)
         self.delays = delays
+        self.preferredZone = preferredZone
     }
 
     func zone(of node: NodeID) -> Int { zoneCount == 0 ? 0 : Int(node.rawValue - 1) % zoneCount + 1 }

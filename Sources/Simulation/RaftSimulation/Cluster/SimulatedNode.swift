@@ -128,7 +128,7 @@ package final class SimulatedNode: @unchecked Sendable {
     package var isWriting: Bool { disk?.isBusy == true || store?.underWay.isEmpty == false }
     package var role: NodeRole { node?.withStatus(\.role) ?? .stopped }
     /// The term that the node leads; nil if it does not lead.
-    var termAsLeader: Term? { node?.withStatus { $0.role == .leader ? $0.currentTerm : nil } ?? nil }
+    package var termAsLeader: Term? { node?.withStatus { $0.role == .leader ? $0.currentTerm : nil } ?? nil }
 
     /// Returns random numbers that depend only on the node and the time. Removing one fault from a run must not change
     /// the random numbers of the others.

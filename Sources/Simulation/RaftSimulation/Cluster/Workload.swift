@@ -173,10 +173,21 @@ package final class Workload: @unchecked Sendable {
 
     // MARK: Calls
 
+    /// Makes a write that the node forwards to the leader. Calls `succeeded` if it is acknowledged.
+    package func write(
+        byteCount: Int, through node: SimulatedNode, within timeout: Duration, succeeded: @escaping @Sendable () -> Void
+    ) {
+        let value = "\(calls.count + 1)" + String(repeating: " ", count: byteCount)
+        let caller = ForwardedCaller(identity: "client \(node.id)", method: "write")
+        call(.put(value), key: "trial", client: 0, at: node, sending: (.toLeader(for: caller), timeout)) { result in
+            if case .success = result { succeeded() }
+        }
+    }
+
     /// Makes a call. `done` receives the value of a read. It may never be called.
     func call(
         _ kind: HistoryOperation.Kind, key: String, client: UInt64, at target: SimulatedNode,
-        asking consistency: ReadConsistency? = nil,
+        asking consistency: ReadConsistency? = nil, sending: (Forwarding, timeout: Duration?)? = nil,
         done: @escaping @Sendable (Result<String?, RaftError>) -> Void
     ) {
         guard let node = target.storeNode, let lifetime = target.lifetime else {
@@ -196,7 +207,7 @@ package final class Workload: @unchecked Sendable {
         case .compareAndSwap(let expected, let new): change = .compareAndSwap(expected: expected, new: new)
         }
         let padding = profile.padding > 0 ? Int(random.next() % UInt64(profile.padding)) : 0
-        let (forwarding, timeout) = client == 0 ? (.never, nil) : drawForwarding(of: client)
+        let (forwarding, timeout) = sending ?? (client == 0 ? (.never, nil) : drawForwarding(of: client))
         let command = SimulatedStore.Command(serial: serial, key: key, change, padding: padding)
         // Another node may refuse a forwarded command.
         let termAsLeader = target.termAsLeader
