@@ -171,6 +171,48 @@ extension RaftNode {
             try await complete(.version(version), false, false, seen, timeout)
         }
 
+        /// Sets the zone of a member: its data center, rack or cloud zone. With nil, the member returns to its
+        /// ``Configuration/zone``, if it has one. ``ClusterConfiguration/zone(of:)`` reads it back. Needs
+        /// ``ClusterVersion/places``, like the next two calls.
+        ///
+        /// With `forced`, the change is made even if too few zones would answer for the copies of each write. Writes then
+        /// wait for them.
+        ///
+        /// - Throws: ``RaftError/Code/unknownNode``, ``RaftError/Code/quorumAtRisk``, or the same errors as
+        ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
+        public func setZone(
+            of id: NodeID, to zone: String?, forced: Bool = false, ifUnchangedSince seen: LogID? = nil,
+            timeout: Duration? = nil
+        ) async throws(RaftError) {
+            try await complete(.zone(id, zone), false, forced, seen, timeout)
+        }
+
+        /// Sets in how many zones each write must be on disk before it is acknowledged
+        /// (``ClusterConfiguration/Policy/durableZones``). With two, the loss of a whole zone loses nothing that was
+        /// acknowledged, but writes wait for another zone. 1 is the default.
+        ///
+        /// With `forced`, the change is made even if fewer zones answer. Writes then wait for them.
+        ///
+        /// - Throws: ``RaftError/Code/invalidConfiguration`` if the members are in fewer zones,
+        ///   ``RaftError/Code/quorumAtRisk``, or the same errors as
+        ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
+        public func setDurableZones(
+            _ count: Int, forced: Bool = false, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
+        ) async throws(RaftError) {
+            try await complete(.durableZones(count), false, forced, seen, timeout)
+        }
+
+        /// Sets the zone in which the cluster should be led (``ClusterConfiguration/Policy/preferredZone``). Leadership moves
+        /// there once a member there is steady. Nil allows any zone.
+        ///
+        /// - Throws: ``RaftError/Code/invalidConfiguration`` if no member is in that zone, or the same errors as
+        ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
+        public func setPreferredZone(
+            _ zone: String?, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
+        ) async throws(RaftError) {
+            try await complete(.preferredZone(zone), false, false, seen, timeout)
+        }
+
         /// Sets whether a learner is a standby: it replaces a voter of its zone that has been silent for
         /// ``ClusterConfiguration/Policy/standbyDelay``. Needs ``ClusterVersion/standbys``, like the next two calls.
         ///

@@ -218,9 +218,9 @@ package struct NodeStart {
             ]
         }
         guard let wanted = settings.zone, let recorded = newest.zone(of: id), wanted != recorded else { return [] }
-        let (name, remedy) =
-            starter == .server
-            ? ("--zone", "run `raft member zone \(id) \(wanted)`") : ("zone", "change it with node.membership")
+        let name = starter == .server ? "--zone" : "zone"
+        var remedy = "run `raft member zone \(id) \(wanted)`"
+        if starter == .program { remedy += " or membership.setZone(of: \(id), to: \"\(wanted)\") at the leader" }
         return [
             "\(name) \(wanted) has no effect, because the cluster has node \(id) in zone \(recorded); \(remedy), or correct \(name)"
         ]

@@ -3,10 +3,11 @@ struct MemberAdd: AsyncParsableCommand {
         commandName: "add",
         abstract: "Add a node as a learner.",
         discussion: """
-            Start the node with `raft serve --join` and an empty data directory. Its id must be new, or that of a removed \
-            member. The node receives the log, but has no vote until `raft member promote` or, with --promote, until it has \
-            caught up and is steady. Adding an existing member has no effect, except that --zone sets its zone. If the node is \
-            added, but --zone fails or --wait times out, the exit code is 5.
+            Start the node with `serve --join` (in your own program, `members: .join`) and an empty data directory. \
+            Its id must be new, or that of a removed member. The node receives the log, but has no vote until `raft \
+            member promote` or, with --promote, until it has caught up and is steady. Adding an existing member has no \
+            effect, except that --zone sets its zone. If the node is added, but --zone fails or --wait times out, the \
+            exit code is 5.
 
             \(Failure.exitCodeHelp)
             """)
@@ -21,18 +22,18 @@ struct MemberAdd: AsyncParsableCommand {
     @Flag(
         inversion: .prefixedNo,
         help: """
-            Promote the node automatically once it has caught up and is steady. Default: the leader's setting, `raft serve \
-            --promote-learners`.
+            Promote the node automatically once it has caught up and is steady. Default: the leader's \
+            --promote-learners or Configuration.promotesLearners.
             """)
     var promote: Bool?
     @Option(
-        help: "The node's zone, such as paris. Default: the one it is started with, `raft serve --zone`.",
+        help: "The node's zone, such as paris. Default: its own --zone or Configuration.zone.",
         transform: { try ZoneArgument.parse($0) })
     var zone: String?
     @Flag(
         help: """
-            The node is a witness, started with `raft serve --witness`: it never gets any data. Without this flag it may \
-            get some until the leader has recorded what it is.
+            The node is a witness, started with --witness or a WitnessMachine: it never gets any data. Without this \
+            flag it may get some until the leader has recorded what it is.
             """)
     var witness = false
     @OptionGroup var options: MemberChangeOptions

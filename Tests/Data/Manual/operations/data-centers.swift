@@ -5,9 +5,10 @@ func start(tls: TLSFiles, members: InitialMembers) async throws {
     // block: let raft
 }
 
-func administer(admin: AdminClient) async throws {
-    // block: try await admin.setDurableZones
-    // block: try await admin.setPreferredZone
+func administer(node: RaftNode<Votes>) async throws {
+    // block: try await node.membership.setZone
+    // block: try await node.membership.setDurableZones
+    // block: try await node.membership.setPreferredZone
 }
 
 func write(node: RaftNode<Votes>) async throws {
