@@ -124,7 +124,9 @@ package struct BackupFolder: Sendable {
                 stage = upload == nil ? .encrypted : .unsent
                 name = "\(name.dropLast(Self.suffix.count))-\(index.rawValue)-\(size)\(stage.rawValue)"
             } else {
-                try copy(snapshot, at: time, to: unverified, progress)
+                try Self.save(
+                    snapshot, to: unverified, replacing: true, label: BackupLabel(time: time, cluster: cluster),
+                    revocations: revocations(), fileSystem: fileSystem, progress: progress)
                 // Another member may have begun one in the same second.
                 while named < time + 10, try fileSystem.kind(of: path + "/" + name) != nil {
                     named += 1
@@ -145,12 +147,14 @@ package struct BackupFolder: Sendable {
         return Backup(name: name, time: named, index: index, stage: stage, generation: generation)
     }
 
-    private func copy(
-        _ snapshot: any BackupSource, at time: Int64, to path: String, _ progress: () throws(RaftError) -> Void
+    /// Writes a plain backup to any path, and reads it back from the disk.
+    static func save(
+        _ snapshot: any BackupSource, to path: String, replacing: Bool, label: BackupLabel,
+        revocations: BackupRevocations, fileSystem: any FileSystem = POSIXFileSystem(),
+        progress: () throws(RaftError) -> Void
     ) throws {
         let writer = try SavedSnapshot.write(
-            path, replacing: true, label: .init(time: time, cluster: cluster), revocations: revocations(),
-            fileSystem: fileSystem)
+            path, replacing: replacing, label: label, revocations: revocations, fileSystem: fileSystem)
         defer { writer.abandon() }
         try Self.readAll(snapshot, progress) { try writer.write($0[...]) }
         try writer.commit(snapshot.manifest)

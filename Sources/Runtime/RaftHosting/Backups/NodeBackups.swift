@@ -54,14 +54,9 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
         }
     }
 
-    /// It reads first, because a new leader does not know yet what its predecessor has committed.
     func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {
-        node?.look(.linearizable, timeout: Self.patience) { _ in
-            node?.triggerSnapshot { [snapshots] built in
-                done { _ in SnapshotSource(try snapshots.reader(of: built.get().id)) }
-            }
-        } failure: { error in
-            done { _ in throw error }
+        node?.makeCompleteSnapshot(timeout: Self.patience) { [snapshots] built in
+            done { _ in SnapshotSource(try snapshots.reader(of: built.get().id)) }
         }
     }
 }

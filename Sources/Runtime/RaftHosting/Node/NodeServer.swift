@@ -95,6 +95,8 @@ package final class NodeServer: Sendable {
         let marks = ServingMarks(in: directory.path)
         let past = try marks.take(logEnd: recovered.last)
         if configuration.environment.past == .withinLog || past == .outvoted { configuration.environment.past = past }
+        configuration.environment.backupParts = BackupParts(
+            snapshots: snapshots, revocations: shared.revocationsForBackups)
         var loops = NodeLoops.with(shared.loop)
         loops.release = { [release = loops.release, resources = shared.resources] in
             release()

@@ -8,3 +8,7 @@ func backUp(options: inout NodeOptions<Votes>) {
 func upload(options: inout NodeOptions<Votes>) {
     // block: let rclone
 }
+
+func save(node: RaftNode<Votes>) async throws {
+    // block: try await node.saveBackup
+}
