@@ -272,6 +272,17 @@ tests:
           - { labels: 'ALERTS{alertname="RaftCertificateExpires",alertstate="firing",instance="a",job="raft",kind="node",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftCertificateReloadFails",alertstate="firing",instance="a",job="raft",severity="warning"}', value: 1 }
 
+  - name: The calls of a program on its own node fail
+    interval: 1m
+    input_series:
+      - { series: 'raft_requests_total{job="raft",instance="a",method="raft.client.program/Read",status="ok"}', values: "0+90x30" }
+      - { series: 'raft_requests_total{job="raft",instance="a",method="raft.client.program/Write",status="deadlineExceeded"}', values: "0+10x30" }
+    promql_expr_test:
+      - expr: ALERTS{alertname="RaftCallsFail"}
+        eval_time: 20m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftCallsFail",alertstate="firing",job="raft",severity="warning"}', value: 1 }
+
   - name: A divergence is reported, and one message fails while another works
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-# Alerts for clusters of `raft serve --metrics`. They expect one scrape job for each cluster, with a name that begins
+# Alerts for embedded nodes, servers and hosts. They expect one scrape job for each cluster, with a name that begins
 # with "raft". repair.md, members.md and security.md in docs/operations describe the remedies in detail.
 groups:
   - name: raft
@@ -124,15 +124,13 @@ groups:
           summary: "Acknowledged writes of {{ $labels.job }} are on fewer disks than usual"
           description: "The witness has stood in for a voter with data. `raft status` names it: start it, and stop no other member until it has caught up. New writes wait while it does."
 
-      # An embedded node repairs itself only with Configuration.replacesOutvotedState. See "State divergence" in
-      # docs/operations/repair.md.
       - alert: RaftStatesDiffer
         expr: max by (job) (raft_members_differing) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "The state of a member of {{ $labels.job }} differs from that of the others"
-          description: "`raft status` names the member. An outvoted server repairs itself. If this lasts, run the same version everywhere, then remove that member and add it again with an empty directory."
+          description: "`raft status` names the member. An outvoted server repairs itself, an embedded node only with replacesOutvotedState. If this lasts, run the same build everywhere and replace that member: see 'State divergence' in docs/operations/repair.md."
 
       - alert: RaftDamageNotRepaired
         expr: raft_damage_found > raft_damage_repaired
@@ -210,7 +208,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} fails to serve {{ $value | humanizePercentage }} of its clients' calls"
+          summary: "{{ $labels.job }} fails to serve {{ $value | humanizePercentage }} of its calls"
           description: "`raft top` shows which node it is, and how busy it is. resourceExhausted means that a limit is reached: see docs/reference/limits.md."
 
       - alert: RaftConnectionsRefused
@@ -243,13 +241,12 @@ groups:
           summary: "A revocation list of {{ $labels.instance }} does not count"
           description: "The member may admit the certificates in that list. Its log and `raft status` name the file and the remedy."
 
-      # For a program without actors, see "After a divergence" in docs/operations/repair.md.
       - alert: RaftDivergence
         expr: max by (job) (raft_divergence_reports) > 0
         labels: { severity: critical }
         annotations:
           summary: "The program of {{ $labels.job }} was not deterministic, and its data may be wrong"
-          description: "`raft held list` names the actors. See 'After a divergence' in docs/actors/operate-hosts.md."
+          description: "`raft held list` reports it. Check and correct the data, then run `raft held drop divergence`. See 'After a divergence' in docs/operations/repair.md."
 
       - alert: RaftActorCallsFail
         expr: |

@@ -96,7 +96,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
         if let refusal = admissionRefusal(of: command) { return completion(.failure(refusal)) }
-        raft.propose(entry(command, for: caller), options: options) { result in
+        raft.proposeUncounted(entry(command, for: caller), options: options) { result in
             completion(Result { () throws(RaftError) in try result.get().output(for: caller) })
         }
     }

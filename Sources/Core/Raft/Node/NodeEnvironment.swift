@@ -14,6 +14,8 @@ package struct NodeEnvironment: Sendable {
     package var isOnHostOfDrill = false
     /// Returns the members that ran a release before 0.5.0 when they last answered. A hello does not tell 0.4.0 from 0.5.0.
     package var olderMembers: (@Sendable () -> Set<NodeID>)?
+    /// Nil unless the process reports the calls that a program makes on this node.
+    package var callCounters: (writes: CallCounter, reads: CallCounter)?
 
     // MARK: The data directory
 

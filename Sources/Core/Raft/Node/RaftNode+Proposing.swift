@@ -87,6 +87,16 @@ extension RaftNode {
         _ command: Machine.Command, _ options: ProposalOptions,
         _ completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
+        let call = pendingCallType.init(completion)
+        call.count(in: writeCounter)
+        post(command, options, call)
+    }
+
+    /// Like ``propose(_:options:completion:)``, for a command that is not one of the program's own calls: see ``CallCounter``.
+    package func proposeUncounted(
+        _ command: Machine.Command, options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
+    ) {
         post(command, options, pendingCallType.init(completion))
     }
 

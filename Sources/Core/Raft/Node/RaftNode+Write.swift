@@ -54,7 +54,7 @@ extension RaftNode {
             completion(.failure(stopped))
             return nil
         }
-        let call = PendingStateAccess<Machine>(repetition(consistency, .untilDeadline)) { [openCalls] machine in
+        let call = programRead(consistency, .untilDeadline) { [openCalls] machine in
             completion(.success(body(machine)))
             openCalls.end()
         } failure: { [openCalls, reads] error in

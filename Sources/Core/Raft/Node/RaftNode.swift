@@ -39,6 +39,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let pausedCallCount = Locked(0)
     let hasTracer: Bool
     let usesFastPath: Bool
+    let writeCounter: CallCounter?
+    let readCounter: CallCounter?
     /// What a module above this one keeps for the node.
     package let attachment = Locked<(any Sendable)?>(nil)
 
@@ -91,6 +93,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         forwardedGroupLimits = CommandGroup.Limits(configuration, isForwarded: true)
         hasTracer = configuration.tracer != nil
         usesFastPath = configuration.usesFastPath
+        writeCounter = configuration.environment.callCounters?.writes
+        readCounter = configuration.environment.callCounters?.reads
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
         self.bootstrap = bootstrap
@@ -171,7 +175,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value
     ) async throws -> Value {
         try await waitingItself { task in
-            let call = PendingStateAccess<Machine>(repetition(consistency, .duringHandover)) { machine in
+            let call = programRead(consistency, .duringHandover) { machine in
                 do { task.resume(returning: try body(machine)) } catch { task.resume(throwing: error) }
             } failure: { error in
                 task.resume(throwing: error)
@@ -189,6 +193,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
     ) {
         let call = PendingStateAccess(repetition(consistency, .duringHandover), body, completion: completion)
+        call.count(in: readCounter)
         post(call, consistency, timeout)
     }
 
@@ -201,7 +206,17 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         post(PendingStateAccess(nil, body, completion: completion), consistency, timeout)
     }
 
-    func repetition(
+    /// A read that counts as the program's.
+    func programRead(
+        _ consistency: ReadConsistency, _ persistence: ReadRouter.Persistence,
+        body: @escaping @Sendable (borrowing Machine) -> Void, failure: @escaping @Sendable (RaftError) -> Void
+    ) -> PendingStateAccess<Machine> {
+        let call = PendingStateAccess(repetition(consistency, persistence), body: body, failure: failure)
+        call.count(in: readCounter)
+        return call
+    }
+
+    private func repetition(
         _ consistency: ReadConsistency, _ persistence: ReadRouter.Persistence
     ) -> PendingStateAccess<Machine>.Repetition {
         .init(router: reads, consistency: consistency, persistence: persistence)

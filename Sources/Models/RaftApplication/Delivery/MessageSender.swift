@@ -155,7 +155,7 @@ final class MessageSender<Machine: Application>: Sendable {
         _ entry: DeliveryEntry, in term: Term, then news: @escaping @Sendable (inout Leadership) -> Void
     ) {
         let command = HostedCommand<Machine.Command>(.messages(.unstamped, entry), requiredVersion: 0)
-        node?.propose(command, options: ProposalOptions(term: term)) { [self] _ in
+        node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] _ in
             tellRules(of: term, news)
         }
     }

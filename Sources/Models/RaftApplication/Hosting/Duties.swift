@@ -365,7 +365,7 @@ final class Duties<Machine: Application>: Sendable {
 
     private func propose(_ content: Entry.Content, reporting report: [EffectID], in term: Term) {
         let command = Entry(content, requiredVersion: Machine.firstVersion)
-        node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
+        node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             let (isApplied, now) = ((try? result.get()) != nil, loop.now)
             state.withLock { if $0.term == term { $0.rules?.proposed(report, isApplied: isApplied, now: now) } }
             lookSoon()
@@ -376,7 +376,7 @@ final class Duties<Machine: Application>: Sendable {
     private func giveUp(_ attempt: DutyRules.Attempt, because reason: String, in term: Term) {
         let command = HostedCommand<Machine.Command>(
             .repair(.unstamped, .giveUp(attempt.id, reason: reason)), requiredVersion: version)
-        node?.propose(command, options: ProposalOptions(term: term)) { [self] result in
+        node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             if result.failure == nil { logger.notice("effect \(attempt.id) is given up: \(reason)") }
             ended(attempt, in: term, result.failure.map { RaftError($0.code, "it cannot be given up: \($0.message)") })
         }

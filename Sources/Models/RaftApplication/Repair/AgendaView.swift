@@ -55,7 +55,7 @@ package struct AgendaView<Machine: Application>: Sendable {
         }
         let isReset = if case .resetTime = order { true } else { false }
         // Without a timeout: the reset must last until the entry is applied or the term is over.
-        node.raft.propose(entry, options: ProposalOptions(term: term)) { [node] result in
+        node.raft.proposeUncounted(entry, options: ProposalOptions(term: term)) { [node] result in
             if isReset { node.clock.endReset() }
             if case .success = result, case .upkeep(_, let ids) = entry.content { node.duties.dropped(ids) }
             node.duties.lookSoon()

@@ -13,7 +13,7 @@ package struct CallSummary: Hashable, Sendable {
 
 /// The metrics of a listener: refused connections by the rule that they broke, finished calls by method and status, and
 /// the latencies of answered calls by method.
-final class TransportMetrics: Sendable {
+package final class TransportMetrics: Sendable {
     /// While other calls are open on a connection, one in this many is timed. Reading the clock for every answer would cost
     /// more than sending the answer's frame.
     static let callsPerTiming = 16
@@ -70,7 +70,7 @@ final class TransportMetrics: Sendable {
     func refused(_ rule: RefusalRule) { refusals[rule]?.increment() }
 
     /// - Parameter method: nil for a call with an unknown method number.
-    func ended(_ method: Method?, _ code: RPCStatus.Code, count: Int = 1) {
+    package func ended(_ method: Method?, _ code: RPCStatus.Code, count: Int = 1) {
         let key = Self.key(method, code)
         let counter = calls.withLock { calls in
             if let last = calls.last, last.key == key {
@@ -94,7 +94,7 @@ final class TransportMetrics: Sendable {
     }
 
     /// Records how long an answered call took.
-    func took(_ method: Method, _ time: Duration) {
+    package func took(_ method: Method, _ time: Duration) {
         let key = Self.key(method, .ok)
         let timer = calls.withLock { calls in
             let latencies =

@@ -136,9 +136,10 @@ enum MetricHelp {
             "The connections that ended because their certificate was no longer accepted.",
         // Labels: rule. `RefusalRule` in RaftTransport lists the rules.
         "raft_refused_connections_total": "The refused connections, by the rule that they broke.",
-        // Labels: method, status.
+        // Labels: method, status. A program's calls on its own node have the methods `raft.client.program/Write` and
+        // `raft.client.program/Read`.
         "raft_requests_total": "The finished calls, by method and status.",
-        // Labels: method. It is a histogram, which measures one call in 16 on busy connections.
+        // Labels: method. It is a histogram, which measures one call in 16 on busy connections and nodes.
         "raft_request_seconds": "The time from the arrival of a call to its answer.",
         // Labels: kind, name, type, status. The type is `message` or `query`. The status is `ok`, or the status of the
         // error as in `docs/reference/wire.md`.

@@ -25,6 +25,8 @@ final class NodeActivity: Sendable {
     private let syncs = Locked(LatencyCounts())
     let stateSpace = Locked(MemberStatus.Space())
     let scrubber = Locked<Scrubber?>(nil)
+    /// Nil unless the node is embedded in a program.
+    let programCalls = Locked<ProgramCalls?>(nil)
 
     var gauges: [String: Double] {
         guard let counts = scrubber.withLock({ $0 })?.counts else { return [:] }
@@ -48,6 +50,7 @@ final class NodeActivity: Sendable {
     static func isWrite(_ method: Method) -> Bool {
         ClientMethods.canForward(method) || method.name == ClientMethods.proposeBatch.name
             || method.name == ClientMethods.writeBatch.name || etcdWrites.contains(method.name)
+            || method.name == ProgramCalls.write.name
     }
 
     /// Clients of etcd also ask for the members and their state, and wait for locks and elections. Like administrators'
@@ -57,7 +60,10 @@ final class NodeActivity: Sendable {
         return method.purpose == .client && !isWrite(method) && !streams.contains(method.id)
     }
 
+    func flushProgramCalls() { programCalls.withLock { $0 }?.flush() }
+
     func report(_ server: RPCServer) -> MemberStatus.Activity {
+        flushProgramCalls()
         var activity = MemberStatus.Activity(uptime: ContinuousClock.now - start)
         let writes = server.calls(where: Self.isWrite)
         let reads = server.calls(where: Self.isRead)

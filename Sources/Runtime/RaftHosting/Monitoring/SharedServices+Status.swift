@@ -43,6 +43,7 @@ extension SharedServices {
     }
 
     func page(of metrics: ServerMetrics, _ store: any ServedStore) -> String {
+        activity.flushProgramCalls()
         metrics.noteMemory(server.memoryUse)
         metrics.note(activity.gauges)
         metrics.note(store.gauges)

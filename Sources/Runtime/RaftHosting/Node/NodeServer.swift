@@ -97,6 +97,12 @@ package final class NodeServer: Sendable {
         if configuration.environment.past == .withinLog || past == .outvoted { configuration.environment.past = past }
         configuration.environment.backupParts = BackupParts(
             snapshots: snapshots, revocations: shared.revocationsForBackups)
+        // The server's calls on its node are those of its clients, which its listener counts.
+        if shared.settings.kind == .program {
+            let calls = ProgramCalls(shared.server.metrics, clock: shared.loop)
+            configuration.environment.callCounters = (calls.writes, calls.reads)
+            shared.activity.programCalls.withLock { $0 = calls }
+        }
         var loops = NodeLoops.with(shared.loop)
         loops.release = { [release = loops.release, resources = shared.resources] in
             release()
@@ -136,6 +142,9 @@ package final class NodeServer: Sendable {
             }
         } else {
             rejoiner.forgetMembers()
+        }
+        if let calls = shared.activity.programCalls.withLock({ $0 }) {
+            shared.every(ProgramCalls.interval) { calls.flush() }
         }
         let newest = try? ClusterConfiguration.newest(recovered.configurations, snapshot: snapshot)
         var others = newest?.addresses.merging(configuration.addresses) { $1 } ?? [:]

@@ -12,7 +12,18 @@ class PendingCall: @unchecked Sendable {
     final var trace: TracedCall?
     /// Set for a single command whose caller wants to know its entry, before others see the call.
     final var entry: AppliedEntry?
+    /// Nil unless the call counts as one of the program's.
+    private(set) final var counter: CallCounter?
+    /// When a counted call began, if it is timed.
+    private(set) final var timedSince: Instant?
     init() {}
+
+    /// Lets the answer to this call count. Call it before others see the call.
+    final func count(in counter: CallCounter?) {
+        guard let counter else { return }
+        self.counter = counter
+        timedSince = counter.begin()
+    }
 
     /// Claims the right to answer this call. Returns true only for the first caller.
     final func claim() -> Bool { !settled.exchange(true, ordering: .acquiringAndReleasing) }
@@ -93,11 +104,13 @@ class PendingValue<Value: Sendable>: TypedCall<Value>, @unchecked Sendable {
     final func resume(_ task: UnsafeContinuation<Value, any Error>) { self.task = task }
 
     final override func failed(_ error: RaftError) {
+        counter?.fail(error)
         if let task { task.resume(throwing: error) } else { settle(.failure(error)) }
     }
 
     final override func succeed(_ value: Value) {
         guard claim() else { return }
+        counter?.succeed(since: timedSince)
         if let task { task.resume(returning: value) } else { complete(with: value) }
     }
 

@@ -43,12 +43,14 @@ final class PendingStateAccess<Machine: StateMachine>: PendingStateRead<Machine>
 
     // Not `Optional.take()`: it looks up the generic closure's type on every call.
     override func failed(_ error: RaftError) {
+        counter?.fail(error)
         body = nil
         let callback = failure
         failure = nil
         callback?(error)
     }
     override func serve(_ machine: borrowing Machine, at applied: LogIndex) {
+        counter?.succeed(since: timedSince)
         let run = body
         body = nil
         failure = nil

@@ -35,6 +35,7 @@ extension RaftNode {
             try check(timeout: timeout, requiredVersion: 0)
             guard openCalls.begin() else { throw stopped }
         } catch {
+            writeCounter?.fail(error)
             completion(.failure(error))
             return nil
         }
@@ -42,6 +43,7 @@ extension RaftNode {
             completion(result.mapError { error in writes.withLock { _ in write.finalError(error) } })
             openCalls.end()
         }
+        call.count(in: writeCounter)
         write.call = call
         let (hasEnded, needsLook) = writes.withLock { schedule in
             if !schedule.hasEnded { schedule.queue.add(write) }

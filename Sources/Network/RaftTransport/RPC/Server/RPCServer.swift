@@ -47,7 +47,7 @@ public final class RPCServer: Sendable {
     let connections: ConnectionRegistry
     let memory: MemoryAccount
     let callShares: CallQuotas
-    let metrics: TransportMetrics
+    package let metrics: TransportMetrics
     private let group: any EventLoopGroup
     private let handshakes: (any EventLoopGroup)?
     private let socket: ListeningSocket

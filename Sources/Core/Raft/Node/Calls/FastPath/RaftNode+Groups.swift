@@ -22,6 +22,22 @@ extension RaftNode {
     /// Like ``propose(_:)``. Inlined, because each asynchronous call allocates a frame.
     @inline(__always)
     func output(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
+        // The caller counts, and not its group: a caller that gives up, or tries again, must count once.
+        let start = writeCounter?.begin()
+        do {
+            let output = try await uncountedOutput(of: command, options)
+            writeCounter?.succeed(since: start)
+            return output
+        } catch {
+            writeCounter?.fail(error)
+            throw error
+        }
+    }
+
+    @inline(__always)
+    private func uncountedOutput(
+        of command: Machine.Command, _ options: ProposalOptions
+    ) async throws(RaftError) -> Machine.Output {
         try checkCancellation()
         // The other path refuses commands that are held.
         guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
@@ -59,9 +75,12 @@ extension RaftNode {
                     "a batch has no session and is not forwarded; propose its commands one by one")
             }
         } catch {
+            writeCounter?.fail(error, count: commands.count)
             for _ in commands { failure(error) }
             return
         }
+        let start = writeCounter?.begin()
+        var successCount = 0
         for call in offer(commands, options) {
             await call.untilEnded()
             var answered = 0
@@ -70,8 +89,11 @@ extension RaftNode {
                 answered = min(max(group.answeredCount - first, 0), call.count)
                 for number in 0..<answered { success(outputs.output(at: first + number)) }
             }
+            successCount += answered
+            if answered < call.count { writeCounter?.fail(call.error, count: call.count - answered) }
             for _ in answered..<call.count { failure(call.error) }
         }
+        writeCounter?.succeed(count: successCount, since: start)
     }
 
     /// Offers the commands in parts that fit into a group, so that the node works on the first while the others are
