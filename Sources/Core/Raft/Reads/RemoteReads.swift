@@ -3,9 +3,7 @@
 ///
 /// A reply counts only if it comes from the leader that was asked, in the same term, while this node still follows it.
 ///
-/// The node also treats the read index as committed if its own entry at that index is of the leader's term. Otherwise
-/// the most distant follower could wait another round trip under writes, because a heartbeat reports a commit only
-/// after the follower has acknowledged the entry.
+/// The read index is also an ``AnnouncedCommit``, so the reads need not wait for a heartbeat.
 struct RemoteReads: Sendable {
     private struct Reader {
         let call: PendingCall
@@ -103,12 +101,8 @@ struct RemoteReads: Sendable {
         questions.remove(at: at)
         let time = state.now - asked.askedAt
         shortestAnswer = min(shortestAnswer ?? time, time)
-        // The leader would report this commit only after this node's acknowledgement has reached it. An entry of its
-        // term shows that the two logs agree up to there (Raft §5.3).
-        if index > state.commitIndex, state.log.term(at: index) == asked.term {
-            state.commit(through: index)
-            state.orderApply(&effects)
-        }
+        state.learnCommit(through: index)
+        state.orderApply(&effects)
         state.freshness.note(at: asked.askedAt, index: index)
         state.settings.reached(.followerReadServed)
         effects.add(.serveReads(asked.readers.map(\.call), at: index))

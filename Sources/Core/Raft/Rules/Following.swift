@@ -93,6 +93,7 @@ enum Following {
             if !configurations.isEmpty, state.electionTimer.deadline != nil { state.resetElectionTimer() }
         }
         state.commit(through: min(request.leaderCommit, request.last.index))
+        state.commitAnnounced()
         state.orderApply(&effects)
         if waivesNotice { state.waiver = NoticeWaiver(request, path) }
         return .stay
@@ -265,6 +266,7 @@ enum Following {
         // there.
         if request.commit > state.commitIndex { state.settings.reached(.commitByHeartbeat) }
         state.commit(through: request.commit)
+        state.learnCommit(through: request.leaderCommit)
         state.orderApply(&effects)
         if !request.stored.isEmpty, let loss = state.learn(request.stored, from: request.leader) {
             return .become(.stopped(loss))

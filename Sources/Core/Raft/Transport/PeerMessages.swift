@@ -162,7 +162,7 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var round: UInt64
     /// The index through which the receiver can safely commit: min(its matchIndex, the leader's commitIndex).
     public var commit: LogIndex
-    /// The leader's full commitIndex. Never used to advance the receiver's.
+    /// The leader's full commitIndex. The receiver commits through it only if its log ends with an entry of `term`.
     public var leaderCommit: LogIndex
     /// The ``HeartbeatReply/mark`` that the leader had from the receiver when a round began which a quorum has
     /// confirmed since; 0 if there is no such round.

@@ -30,7 +30,12 @@ struct RemoteReadsTests {
         desk.expect(answer(first.id, 9, from: 3))
         desk.expect(answer(first.id, 9, term: 1))
         desk.expect(
-            answer(first.id, 5), .stay, [.serveReads(2, at: 5), .askReadIndex(2, mayUseLease: false)])
+            answer(first.id, 5), .stay,
+            [.apply(from: 1, through: 2), .serveReads(2, at: 5), .askReadIndex(2, mayUseLease: false)]
+        ) {
+            $0.commitIndex = 2
+            $0.applyOrdered = 2
+        }
         let second = try #require(question(desk))
         #expect(second.id != first.id)
         desk.expect(answer(first.id, 5))  // A duplicate.

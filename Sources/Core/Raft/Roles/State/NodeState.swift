@@ -90,6 +90,7 @@ struct NodeState: ~Copyable, Sendable {
     var hasCommitWaiters = true
     /// The latest one, until its entries are known to be committed.
     var waiver: NoticeWaiver?
+    var announcedCommit = AnnouncedCommit()
     /// Nil once it is reached.
     var floor: StateFloor?
 

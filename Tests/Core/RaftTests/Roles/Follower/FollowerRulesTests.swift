@@ -22,7 +22,7 @@ struct FollowerRulesTests {
     func heartbeat(_ term: Term, from leader: NodeID = 2, round: UInt64 = 4, commit: LogIndex = 0) -> PeerRequest {
         .heartbeat(
             HeartbeatRequest(
-                term: term, leader: leader, stream: stream, round: round, commit: commit, leaderCommit: 99))
+                term: term, leader: leader, stream: stream, round: round, commit: commit, leaderCommit: commit))
     }
 
     func beats(_ term: Term, round: UInt64 = 4, isRejected: Bool = false) -> PeerReply {

@@ -29,9 +29,18 @@ struct CommitNotice: Sendable {
 }
 
 extension Progress {
+    /// The last entry whose commit a heartbeat can tell this peer.
+    ///
+    /// A distant peer is told of entries that are still on their way; see ``AnnouncedCommit``. The acknowledgement of a
+    /// near one is worth the wait, because it may waive the notice. Releases before 0.8.0, which do not report what they
+    /// have applied, commit only what they have acknowledged.
+    var lastForNotice: LogIndex {
+        state == .replicate && applied.lastApplied != nil && contact.isLongWay ? nextIndex.previous : matchIndex
+    }
+
     /// A distant peer gets notices in spite of its waiver, because a withdrawal would take a long round trip.
     func needsNotice(ofCommit commitIndex: LogIndex) -> Bool {
-        guard min(matchIndex, commitIndex) > notice.toldIndex else { return false }
+        guard min(lastForNotice, commitIndex) > notice.toldIndex else { return false }
         return !notice.isWaived(through: matchIndex) || contact.isLongWay
     }
 }

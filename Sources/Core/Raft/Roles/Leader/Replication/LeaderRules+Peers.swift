@@ -209,7 +209,7 @@ extension LeaderRules {
         heartbeat.rests = rest?.firstRound != nil
         heartbeat.outvoted = losingDigest(of: progress[at].peer, state)
         heartbeat.snapshotFor = snapshotRecipient(of: progress[at].peer)
-        progress[at].notice.told(committedThrough: heartbeat.commit)
+        progress[at].notice.told(committedThrough: min(progress[at].lastForNotice, state.commitIndex))
         effects.add(.heartbeat(progress[at].peer, stream, heartbeat))
     }
 

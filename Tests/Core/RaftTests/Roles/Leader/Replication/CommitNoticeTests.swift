@@ -109,6 +109,25 @@ struct CommitNoticeTests {
         #expect(group.node.status.role == .leader && group.node.status.isResting)
     }
 
+    @Test(
+        "Only a distant peer of 0.8.0 or later is told of a commit before its acknowledgement, and only once",
+        arguments: [false, true], [false, true])
+    func early(isFar: Bool, reportsApplied: Bool) throws {
+        let desk = try Places.leader([2: "a", 3: "b"], voters: [1, 2, 3]) { $0.timingBounds = nil }
+        Places.pass(.ms(300), desk, answering: [2: .ms(1), 3: isFar ? .ms(60) : .ms(1)])
+        desk.step([Places.beats(3, desk, saying: { $0.lastApplied = reportsApplied ? 3 : nil })])
+        desk.step([.command("a")])
+        desk.step([.durable(desk.lastWrite!)])
+        func tellsNode3(after peer: NodeID) -> Bool {
+            desk.step([Places.acknowledges(peer, desk)]).acts.contains { act in
+                if case .heartbeat(3, let request) = act { request.leaderCommit == 4 } else { false }
+            }
+        }
+        let isEarly = isFar && reportsApplied
+        #expect(tellsNode3(after: 2) == isEarly)
+        #expect(tellsNode3(after: 3) == !isEarly)
+    }
+
     @Test("A distant peer gets notices in spite of its waiver, but a near one under load does not")
     func distance() {
         var peer = Progress(peer: 2, nextIndex: 1, now: .zero)
