@@ -255,19 +255,8 @@ struct LeaderRules: RoleRules {
         heartbeatDelay.latest = state.now + timing.heartbeatInterval * HeartbeatDelay.longestDelay
         noteStoredIndexes(&state)
         for at in progress.indices {
-            let peer = progress[at]
             progress[at].checkRelayedSnapshot(timing, now: state.now)
-            // The append was lost, or the peer's disk is very slow: search again for the point where the logs agree.
-            let patience = max(timing.electionTimeout.lowerBound, (peer.contact.roundTrip.shortest ?? .zero) * 2)
-            let isLost = !peer.inflight.isEmpty && state.now - peer.movedAt > patience
-            if isLost || settings.shouldInject(.earlyProbe) {
-                settings.reached(.probedAgain)
-                if progress[at].relay.entrySender != nil {
-                    progress[at].lostRelay(now: state.now)
-                } else {
-                    progress[at].becomeProbe(now: state.now)
-                }
-            }
+            checkUnanswered(at, state, &effects)
             sendHeartbeat(at, tellsStored: true, state, &effects)
         }
         repeatTimeoutNow(state, &effects)

@@ -435,19 +435,23 @@ struct LeaderRulesTests {
         #expect(acts == [.note(.warning), .setStreams(to: []), .fail(1, .notLeader)])
     }
 
-    @Test("An append unanswered for the minimum election timeout is sent again from the last known match")
-    func appendLost() {
+    @Test(
+        "An unanswered append is sent again only if the peer refuses an empty one after it", arguments: [false, true])
+    func appendUnanswered(isLost: Bool) {
         let desk = Self.leader()
         desk.step([.command("a"), .durable(desk.lastWrite!)])
         desk.step([.durable(desk.lastWrite!), Self.accepted(2, 4, sequence: 2)])
-        desk.now += .ms(1001)
-        desk.step([Self.beats(2, round: 0), Self.beats(3, round: 0)])
-        let (_, acts) = desk.step([.tick])
-        #expect(
-            acts == [
-                heartbeat(2, round: 1, commit: 4, leaderCommit: 4), heartbeat(3, round: 1, commit: 3, leaderCommit: 4),
-                append(3, after: LogID(3, 3), [command("a", at: 4)], commit: 4, sequence: 3),
-            ])
+        for sequence in [3, 4] as [UInt64] {
+            desk.now += .ms(1001)
+            desk.step([Self.beats(2, round: 0), Self.beats(3, round: 0)])
+            let probes = desk.step([.tick]).acts.filter { if case .append = $0 { true } else { false } }
+            #expect(probes == [append(3, after: LogID(4, 3), [], commit: 4, sequence: sequence)])
+        }
+        let outcome: AppendReply.Outcome = isLost ? .conflict(previous: 4, hint: LogID(3, 3)) : .accepted(through: 4)
+        let reply = AppendReply(term: 3, stream: Self.stream(3), sequence: 4, outcome: outcome)
+        let acts = desk.step([.reply(.append(reply), from: 3)]).acts
+        let again = append(3, after: LogID(3, 3), [command("a", at: 4)], commit: 4, sequence: 5)
+        #expect(acts.contains(again) == isLost && desk.rules.progress[1].inflight.isEmpty != isLost)
     }
 
     // MARK: Other candidates, other leaders

@@ -278,6 +278,15 @@ struct Progress: Sendable {
         movedAt = now
     }
 
+    /// Replaces the appends in flight, which end with `last`, by an empty probe that follows them. Their bytes may still
+    /// be on the way.
+    mutating func sentProbe(after last: LogIndex, now: Instant) {
+        let bytes = inflightBytes
+        becomeProbe(now: now)
+        nextIndex = last.next
+        sent(last: last, bytes: bytes, now: now)
+    }
+
     private mutating func clearInflight() {
         inflight.removeAll(keepingCapacity: true)
         inflightBytes = 0

@@ -156,6 +156,15 @@ struct LeaderRulesPeersTests {
         #expect(Self.appends(2, desk.step([Self.large]).acts).first?.passOn.map(\.node) == [3], "another attempt")
     }
 
+    @Test("Entries that have not reached the relay either are given four election timeouts")
+    func slowRelay() throws {
+        let desk = try Self.zones { $0.timingBounds = nil }
+        desk.step([Self.large])
+        desk.step([.durable(desk.lastWrite!)])
+        #expect(Self.appends(3, Places.stall(.ms(3900), desk, beating: [2, 3, 4])).isEmpty)
+        #expect(Self.appends(3, Places.stall(.ms(300), desk, beating: [2, 3, 4])).count == 1)
+    }
+
     @Test("When a neighbour that passes entries on is lost, the others get theirs at once")
     func relayDies() throws {
         let desk = try Self.zones()
