@@ -26,9 +26,20 @@ inline findDisks(l, index) {
     disks = disks & WITH_DATA
 }
 
-// A majority of the voters has the data, or else as many as have data and are not silent.
+hidden byte excused;
+
+// Sets `excused` to the nodes that are silent, or have returned and really lack an entry that is committed. One that
+// has gone on to a later term may have got that entry since, but answers l no more.
+inline findExcused(l) {
+    findDisks(l, committedCount);
+    excused = EVERYBODY & ~disks;
+    EACH(k) { excused = excused | (node[k].currentTerm > node[l].currentTerm -> SET(k) : 0) };
+    excused = silent[l] | (returning[l] & excused)
+}
+
+// A majority of the voters has the data, or else as many as have data and are not excused.
 #define IS_ON_DISKS_OF(l, set) \
-    (COUNT(disks & set) >= MAJORITY(set) || (disks != 0 && COUNT(disks & set) >= COUNT(set & WITH_DATA & ~silent[l])))
+    (COUNT(disks & set) >= MAJORITY(set) || (disks != 0 && COUNT(disks & set) >= COUNT(set & WITH_DATA & ~excused)))
 
 // Leader l has committed its entries through `index`.
 inline checkCommit(l, index) {
@@ -38,6 +49,7 @@ inline checkCommit(l, index) {
     };
     if
     :: index > committedCount ->
+        findExcused(l);
         committedCount = index;
         findDisks(l, index);
 #ifdef LOSES_DISK
@@ -55,6 +67,7 @@ inline checkCommit(l, index) {
         require(WritesInTwoZones, COPIES == 1 || mayHaveOneCopy || ZONE_COUNT(disks) >= 2);
         reachedIf(node[l].currentTerm == TERMS, committedInLastTerm);
         reachedIf(!IS_QUORUM(disks, CURRENT(l)) && WITNESSES != 0, witnessCounted);
+        reachedIf(!IS_QUORUM(disks, CURRENT(l)) && silent[l] == 0 && returning[l] != 0, stoodInAfterReturn);
         reachedIf(COPIES == 2 && !mayHaveOneCopy && ZONE_COUNT(disks & VOTERS) < 2, learnerCounted);
         reachedIf(mayHaveOneCopy && ZONE_COUNT(disks) < 2, committedInOneZone);
     :: else

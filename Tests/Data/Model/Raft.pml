@@ -35,6 +35,7 @@
 #define CAN_SEND(l, n) \
     (CAN_REACH(l, n) && node[l].matchIndex[n] < (HAS(WITNESSES, n) -> node[l].lastForWitness : node[l].lastIndex))
 #define CAN_ANSWER(l, n) (HAS(VOTERS & WITH_DATA, n) && CAN_REACH(l, n) && (HAS(silent[l], n) || IS_PROBED(l, n)))
+#define IS_RETURNING(l, n) HAS(returning[l], n)
 #define CAN_FALL_SILENT(l, n) (HAS(MAY_FALL_SILENT & ~silent[l], n) && n != l && node[l].leads)
 
 // Sets `choice` to any node n for which `can(me, n)` holds. Blocks if there is none.
@@ -62,6 +63,7 @@ inline stepDown(n) {
     node[n].changeIndex = 0;
     node[n].lastForWitness = 0;
     silent[n] = 0;
+    returning[n] = 0;
     EACH(k) { node[n].matchIndex[k] = 0 };
     skip
 }
@@ -123,6 +125,7 @@ inline win(l) {
 inline answer(l, n) {
     stepDown(n);
     node[n].currentTerm = node[l].currentTerm;
+    returning[l] = returning[l] | (silent[l] & SET(n));
     silent[l] = silent[l] & ~SET(n);
     common = MIN(node[l].lastIndex, node[n].lastIndex);
     do
@@ -152,6 +155,7 @@ inline sendEntry(l, n) {
 
 // Commits as much as the rules allow, and decides what a witness may learn. Follows every step of a leader.
 inline advance(l) {
+    endStandIns(l);
     findPresent(l);
     node[l].lastForWitness = 0;
     for (i : 1 .. node[l].lastIndex) {
@@ -176,7 +180,7 @@ inline advance(l) {
 // An outage is over when no leader misses the node, and its disk holds the newest leader's whole log.
 inline noteRecoveries(l) {
     holders = 0;
-    EACH(k) { holders = holders | silent[k] };
+    EACH(k) { holders = holders | silent[k] | returning[k] };
     findDisks(l, node[l].lastIndex);
     if
     :: node[l].currentTerm == highestTerm && TERM(CURRENT(l)) == highestTerm ->
@@ -231,10 +235,16 @@ end:
         }
 #if WITNESSES != 0
         :: choosePeer(CAN_ANSWER); d_step { answer(me, choice); printf("node %d answers node %d\n", choice, me) }
+        :: choosePeer(IS_RETURNING);
+            d_step {
+                printf("node %d waits for node %d again\n", me, choice);
+                returning[me] = returning[me] & ~SET(choice)
+            }
         :: choosePeer(CAN_FALL_SILENT);
             d_step {
                 printf("node %d has not answered node %d for an election timeout\n", choice, me);
                 silent[me] = silent[me] | SET(choice);
+                returning[me] = returning[me] & ~SET(choice);
 #ifndef VOTER_SETS
                 recovering = recovering | (SET(choice) & VOTERS)
 #endif

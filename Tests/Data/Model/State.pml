@@ -86,6 +86,7 @@ byte newestLeader;
 int committed[ENTRIES + 1];  // Every entry that any leader has committed.
 byte committedCount;
 byte silent[NODES];  // For each leader: the nodes that have not answered it for an election timeout of its term.
+byte returning[NODES];  // For each leader: the voters that answer again, and for which a witness still stands in.
 byte recovering;  // Nodes that were silent and have not caught up since.
 byte mayHaveOneCopy;  // The operator has asked for one copy, whether or not that was committed.
 byte isDiskLost;

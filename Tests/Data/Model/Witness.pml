@@ -18,9 +18,18 @@
 
 hidden byte present;
 
-// Sets `present` to the nodes with data that leader l does not regard as absent.
+// A witness stands in for a returning voter at most until that holds all that leader l has committed. It may stop at any
+// earlier step, because the model has neither time nor bytes to tell when the voter is near the end.
+inline endStandIns(l) {
+#ifndef STANDS_IN_FOR_EVER
+    EACH(k) { returning[l] = returning[l] & ~(node[l].matchIndex[k] >= node[l].commitIndex -> SET(k) : 0) };
+#endif
+    skip
+}
+
+// Sets `present` to the nodes with data that leader l waits for.
 inline findPresent(l) {
-    present = WITH_DATA;
+    present = WITH_DATA & ~returning[l];
     EACH(k) { present = present & ~(IS_ABSENT(l, k) -> SET(k) : 0) }
 }
 

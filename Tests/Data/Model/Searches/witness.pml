@@ -1,10 +1,11 @@
 // Two voters with data and a witness.
 //
-// reaches: witnessCounted witnessVoted recovered crashed overwritten committedInLastTerm
+// reaches: witnessCounted stoodInAfterReturn witnessVoted recovered crashed overwritten committedInLastTerm
 // broken: OLD_WITNESS_RULE violates WritesOnEnoughDisks
 // broken: OLD_WITNESS_RULE violates ElectableAfterFailure
 // broken: PROBED_IS_ABSENT violates WritesOnEnoughDisks
 // broken: BEHIND_IS_ABSENT violates WritesOnEnoughDisks
+// broken: STANDS_IN_FOR_EVER violates WritesOnEnoughDisks
 // broken: WITNESS_IGNORES_TERM violates ElectableWithAllWrites
 #define NODES 3
 #define TERMS 3
