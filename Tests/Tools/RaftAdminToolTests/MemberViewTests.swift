@@ -260,7 +260,7 @@ struct MemberViewTests {
         let catchingUp = CopyStatus(holders: [1], usualCount: 2, catchingUp: [2])
         #expect(
             note(catchingUp)
-                == "acknowledged writes are on one disk only (node 1), instead of 2; node 2 is catching up, and new writes wait for it"
+                == "acknowledged writes are on one disk only (node 1), instead of 2; node 2 is catching up"
         )
         #expect(catchingUp.json.text == #"{"reduced":true,"holders":[1],"usualCount":2,"absent":[],"catchingUp":[2]}"#)
         #expect(

@@ -7,7 +7,8 @@ public struct CopyStatus: Sendable, Hashable {
     /// The voters with data for which a witness may stand in: they have been silent for an election timeout, or store
     /// nothing.
     public var absent: [NodeID]
-    /// The voters with data that answer but lack acknowledged writes. While ``isReduced`` is true, new writes wait for them.
+    /// The voters with data that answer but lack acknowledged writes. After an absence, a witness stands in
+    /// for them until they are near the end of the log.
     public var catchingUp: [NodeID]
 
     public init(holders: [NodeID], usualCount: Int, absent: [NodeID] = [], catchingUp: [NodeID] = []) {

@@ -8,6 +8,9 @@ struct AnswerLog {
         var hasAnswered = false
         var stream: StreamID?
         var stored: LogIndex = 0
+        var storedAt: Int64 = 0
+        /// Whether it may have been absent, and has not held every committed entry since.
+        var isReturning = false
         var snapshot: (id: SnapshotID, offset: UInt64)?
         /// When it last stored something new, had nothing to store, or returned.
         var advancedAt: Int64
@@ -42,10 +45,28 @@ struct AnswerLog {
         for id in nodes where peers[id].map({ $0.stored >= last }) == true { peers[id]!.advancedAt = now }
     }
 
+    /// Notes which members have to catch up after an absence, and which have done so.
+    ///
+    /// - Parameter unseen: The members that the leader may take for absent although their answers arrive.
+    mutating func noteReturns(committed: LogIndex, among nodes: [NodeID], unseen: [NodeID], now: Int64) {
+        for id in nodes {
+            var peer = peers[id] ?? unheard
+            if unseen.contains(id) || mayBeAbsent(peer, now: now) {
+                peer.isReturning = true
+            } else if peer.isReturning, peer.stored >= committed, now - peer.storedAt >= Self.handling {
+                peer.isReturning = false
+            } else {
+                continue
+            }
+            peers[id] = peer
+        }
+    }
+
     mutating func arrived(_ reply: PeerReply, from id: NodeID, now: Int64) {
         guard reply.term == term else { return }
         var peer = peers[id] ?? unheard
         defer { peers[id] = peer }
+        if mayBeAbsent(peer, now: now) { peer.isReturning = true }
         switch reply {
         case .heartbeat(let heartbeat):
             peer.stream = heartbeat.stream
@@ -55,6 +76,7 @@ struct AnswerLog {
             peer.stream = append.stream
             if case .accepted(let index) = append.outcome, index > peer.stored {
                 (peer.stored, peer.advancedAt) = (index, now)
+                peer.storedAt = now
             }
         case .snapshot(let snapshot):
             // A snapshot has its own link, which may outlast the stream.
@@ -72,7 +94,9 @@ struct AnswerLog {
     }
 
     /// Whether the leader must know that this member has answered within its election timeout.
-    func answers(_ id: NodeID, now: Int64) -> Bool { peers[id]?.hasAnswered == true && !isSilent(id, now: now) }
+    func answers(_ id: NodeID, now: Int64) -> Bool {
+        peers[id].map { $0.hasAnswered && !isSilent($0, now: now) } ?? false
+    }
 
     /// Whether no other voter has acknowledged the leader's last entry.
     func isAheadOfVoters(_ leader: NodeStatus) -> Bool {
@@ -80,15 +104,18 @@ struct AnswerLog {
             || leader.configuration?.voters.contains { peers[$0]?.stored ?? 0 >= leader.last.index } != true
     }
 
-    /// Whether the leader has no right to take this member for absent.
+    /// Whether the leader has no right to let a witness stand in for this member.
     func isPresent(_ id: NodeID, now: Int64) -> Bool {
         let peer = peers[id] ?? unheard
-        let isFull = peer.isFull || peer.fullAt.map { now - $0 < Self.handling } == true
-        return !isSilent(id, now: now) && !isFull && now - peer.advancedAt < Self.stall
+        return !peer.isReturning && !mayBeAbsent(peer, now: now)
     }
 
-    private func isSilent(_ id: NodeID, now: Int64) -> Bool {
-        let answers = (peers[id] ?? unheard).answers
-        return now - answers.last > silence || now - answers.first < Self.handling
+    private func mayBeAbsent(_ peer: Peer, now: Int64) -> Bool {
+        let isFull = peer.isFull || peer.fullAt.map { now - $0 < Self.handling } == true
+        return isSilent(peer, now: now) || isFull || now - peer.advancedAt >= Self.stall
+    }
+
+    private func isSilent(_ peer: Peer, now: Int64) -> Bool {
+        now - peer.answers.last > silence || now - peer.answers.first < Self.handling
     }
 }

@@ -10,8 +10,7 @@ extension CopyStatus {
         ]
         if !absent.isEmpty { parts.append("\(absent.named) \(absent.count == 1 ? "is" : "are") absent") }
         if !catchingUp.isEmpty {
-            let (verb, pronoun) = catchingUp.count == 1 ? ("is", "it") : ("are", "them")
-            parts.append("\(catchingUp.named) \(verb) catching up, and new writes wait for \(pronoun)")
+            parts.append("\(catchingUp.named) \(catchingUp.count == 1 ? "is" : "are") catching up")
         }
         return parts.joined(separator: "; ")
     }

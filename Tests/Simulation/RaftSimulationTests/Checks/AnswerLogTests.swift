@@ -25,13 +25,18 @@ struct AnswerLogTests {
         #expect(!log().isPresent(2, now: 1000 * millisecond))
     }
 
-    @Test("A member that returns is present again, and an answer of another term is none")
+    @Test("A member that returns is present once it holds what is committed, and an answer of another term is none")
     func returning() {
         var log = log()
         log.arrived(heartbeat(term: 1), from: 2, now: 20_000 * millisecond)
         #expect(!log.isPresent(2, now: 20_010 * millisecond))
         log.arrived(heartbeat(), from: 2, now: 20_020 * millisecond)
-        #expect(log.isPresent(2, now: 20_030 * millisecond) && log.answers(2, now: 20_030 * millisecond))
+        log.noteReturns(committed: 1, among: [2], unseen: [], now: 20_030 * millisecond)
+        #expect(!log.isPresent(2, now: 20_030 * millisecond) && log.answers(2, now: 20_030 * millisecond))
+        let reply = AppendReply(term: 2, stream: StreamID(rawValue: 1), sequence: 1, outcome: .accepted(through: 1))
+        log.arrived(.append(reply), from: 2, now: 20_040 * millisecond)
+        log.noteReturns(committed: 1, among: [2], unseen: [], now: 20_050 * millisecond)
+        #expect(log.isPresent(2, now: 20_050 * millisecond))
     }
 
     @Test("A member that is behind stays present as long as it stores more", arguments: [true, false])
@@ -51,6 +56,7 @@ struct AnswerLogTests {
         log.arrived(heartbeat(isFull: true), from: 2, now: 100 * millisecond)
         #expect(!log.isPresent(2, now: 200 * millisecond))
         log.arrived(heartbeat(), from: 2, now: 300 * millisecond)
+        log.noteReturns(committed: 0, among: [2], unseen: [], now: 400 * millisecond)
         #expect(log.isPresent(2, now: 400 * millisecond))
     }
 }

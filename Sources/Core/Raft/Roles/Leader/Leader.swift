@@ -168,6 +168,7 @@ extension LeaderRules {
         if rest != nil { delayHeartbeat(state) }
         if !gathered.isEmpty { appendGathered(&state, &effects) }
         guard let configuration = state.membership.current else { return }
+        reviewStandIns(configuration, state)
         if let index = Commitment.index(configuration, progress: progress, state) {
             state.commit(through: index)
             streak.noteCommit(now: state.now)

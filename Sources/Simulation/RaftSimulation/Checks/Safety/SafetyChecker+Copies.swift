@@ -26,6 +26,9 @@ extension SafetyChecker {
             own.timing(recorded: $0.policy.timing).electionTimeout.lowerBound
         }.min()
         answers[status.id]!.look(last: status.last.index, among: nodes, timeout: timeout ?? .zero, now: now)
+        let isAwake = now >= leadersAwakeAt[status.id] ?? 0
+        let unseen = nodes.filter { id in !isAwake || configurations(of: status).contains { !canRead($0, id) } }
+        answers[status.id]!.noteReturns(committed: status.commitIndex, among: nodes, unseen: unseen, now: now)
     }
 
     /// Records a reply that has arrived at `node`.
@@ -79,7 +82,8 @@ extension SafetyChecker {
 
     // MARK: Commits
 
-    /// Invariant I36: Commits are on as many voters with data as make a majority, or on all that are not absent.
+    /// Invariant I36: Commits are on as many voters with data as make a majority, or on all that are neither absent nor
+    /// catching up after an absence.
     /// `docs/internals/safety/zones-and-witnesses.md` says when a voter is absent.
     func checkDataCopies(of index: LogIndex, heldBy holders: [NodeID], by status: NodeStatus) {
         guard !witnesses.isEmpty, status.role == .leader, let log = answers[status.id],

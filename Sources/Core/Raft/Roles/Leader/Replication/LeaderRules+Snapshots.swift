@@ -79,6 +79,7 @@ extension LeaderRules {
         switch reply.outcome {
         case .received(let offset):
             progress[at].receivedPiece(now: state.now)
+            progress[at].standIn?.receivedSnapshot(through: offset)
             progress[at].presence.received(reply.snapshot, through: offset, now: state.now)
         case .rejected:
             break  // The snapshot transfer continues by itself; TermGate has handled a later term.

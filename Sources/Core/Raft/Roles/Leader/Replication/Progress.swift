@@ -66,6 +66,8 @@ struct Progress: Sendable {
     var notice = CommitNotice()
     var relay = Relay()
     var witness = WitnessStatus()
+    /// Set from when a voter beside a witness is absent until it is near the end of the log again.
+    var standIn: StandIn?
     var presence: Presence
 
     init(peer: NodeID, nextIndex: LogIndex, now: Instant) {

@@ -2,8 +2,8 @@
 //
 // Why it is safe: a witness votes and acknowledges like any voter, so Raft's majorities still intersect, and nobody who
 // lacks a committed entry is elected. The rule here only holds back commits that Raft would allow: a witness stands in only
-// for voters with data that are absent. One that is being probed or is behind is not absent, so commits wait until it has
-// caught up. So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
+// for voters with data that are absent, or still catch up after an absence (``StandIn``). One that is only being probed or is
+// behind is waited for. So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
 //
 // `docs/internals/safety/zones-and-witnesses.md` has the whole argument and the model.
 
@@ -53,7 +53,7 @@ extension DataCopies {
     }
 
     /// The last entry that enough voters with data hold, in each set of voters: as many as make a majority of the set, or
-    /// all that are not absent if those are fewer.
+    /// all that commits wait for if those are fewer.
     ///
     /// New voters may turn out to be witnesses only. They are left out, because the leader takes that change back only
     /// after a commit.
@@ -61,9 +61,15 @@ extension DataCopies {
         configuration.voterSets.compactMap { set -> LogIndex? in
             let data = set.filter(keepsData)
             guard !data.isEmpty else { return nil }
-            let needed = max(1, min(VoterQuorum.majority(of: set.count), data.count { !isAbsent($0) }))
+            let needed = max(1, min(VoterQuorum.majority(of: set.count), data.count(where: isAwaited)))
             return Self.highest(data.map(held), reachedBy: needed)
         }.min() ?? 0
+    }
+
+    /// Whether commits wait for a voter with data, so that no witness stands in for it.
+    private func isAwaited(_ id: NodeID) -> Bool {
+        guard !isAbsent(id) else { return false }
+        return position(of: id).flatMap { progress[$0].standIn }?.allowsCommits != true
     }
 
     /// False for a witness, also before the configuration says that it is one.

@@ -50,6 +50,42 @@ struct DataCopiesTests {
         }
     }
 
+    @Test("A witness stands in for a voter that has returned until a round of its catching up is short")
+    func returningVoter() throws {
+        let desk = try leader()
+        Places.stall(.ms(1100), desk, beating: [3])
+        write(desk, storedBy: [3])
+        Places.stall(.seconds(2), desk, beating: [2, 3])
+        write(desk, storedBy: [3])
+        desk.step([Places.acknowledges(2, desk, through: 4)])
+        write(desk, storedBy: [3])
+        #expect(desk.commitIndex == 6, "the first round has taken two seconds")
+        desk.step([Places.acknowledges(2, desk, through: 5)])
+        write(desk, storedBy: [3])
+        #expect(desk.commitIndex == 6)
+    }
+
+    @Test("Each piece of a snapshot that a returning voter stores allows commits of half its size")
+    func returningWithSnapshot() throws {
+        let desk = try leader()
+        Places.stall(.ms(1100), desk, beating: [3])
+        write(desk, storedBy: [3])
+        desk.step([Places.beats(2, desk)])
+        for _ in 0..<3 {
+            desk.step([.command(String(repeating: "x", count: 600_000))])
+            desk.step([.durable(desk.lastWrite!)])
+            desk.step([Places.acknowledges(3, desk, through: desk.state.log.last.index)])
+        }
+        for (offset, commitIndex) in [(200_000, 6), (400_000, 7)] as [(UInt64, LogIndex)] {
+            let reply = SnapshotReply(
+                term: 3, stream: LeaderRulesTests.stream(2),
+                snapshot: SnapshotID(builder: Incarnation(rawValue: 1), number: 1),
+                outcome: .received(through: offset))
+            desk.step([.reply(.snapshot(reply), from: 2)])
+            #expect(desk.commitIndex == commitIndex)
+        }
+    }
+
     @Test("A voter that had nothing to store is not absent when the next write comes")
     func idleVoter() throws {
         let desk = try leader()

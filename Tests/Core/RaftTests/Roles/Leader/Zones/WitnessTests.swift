@@ -112,7 +112,7 @@ struct WitnessTests {
         #expect(desk.commitIndex == 4)
     }
 
-    @Test("As soon as the other member answers again, writes and the witness wait for it")
+    @Test("Once the other member has caught up again, writes and the witness wait for it")
     func returns() throws {
         let desk = try leader { $0.timingBounds = nil }
         Places.pass(.ms(1100), desk, answering: [3: .ms(1)])
@@ -124,11 +124,11 @@ struct WitnessTests {
         desk.step([Places.beats(2, desk)])
         desk.step([.command("b")])
         let behind = desk.step([.durable(desk.lastWrite!)]).acts
-        #expect(appends(3, behind).isEmpty, "node 2 has come back, although its log is still being compared")
+        #expect(appends(3, behind).count == 1, "node 2 has come back, but its log is still being compared")
         #expect(desk.commitIndex == 4)
         for _ in 0..<3 { desk.step([Places.acknowledges(2, desk)]) }
         #expect(Places.progress(2, desk).matchIndex == 5 && desk.commitIndex == 5)
-        let again = desk.step([.command("c")]).acts
+        let again = desk.step([.command("c")]).acts + desk.step([.durable(desk.lastWrite!)]).acts
         #expect(appends(2, again).count == 1 && appends(3, again).isEmpty)
     }
 
