@@ -5,13 +5,19 @@ struct RoundTrip: Sendable {
     private static let maximumCount = 32
     /// Reads can cause thousands of heartbeats per second. So many measurements would cost time and cover only a moment.
     private static let spacing = Duration.milliseconds(20)
+    private struct Sample {
+        let measured: Duration
+        /// The same, unless the heartbeat has waited in a queue that the leader has filled itself.
+        let unqueued: Duration
+    }
     /// The latest measurements, in no particular order.
-    private var samples: [Duration] = []
+    private var samples: [Sample] = []
     private var next = 0
     /// The shortest of them: the way itself, without any waiting. Nil before the first one.
     private(set) var shortest: Duration?
     /// The heartbeat whose reply is the next measurement.
     private var awaited: (round: UInt64, since: Instant)?
+    private var isAwaitedQueued = false
     private var lastRound: UInt64 = 0
     /// When a measurement last began.
     private var begunAt: Instant?
@@ -24,24 +30,34 @@ struct RoundTrip: Sendable {
     mutating func noteNear(now: Instant) { nearAt = now }
 
     /// Only the first heartbeat of a round is measured: its reply cannot be taken for that of another one.
-    mutating func sent(round: UInt64, now: Instant) {
-        guard round > lastRound else { return }
+    ///
+    /// - Returns: Whether this one is measured.
+    @discardableResult
+    mutating func sent(round: UInt64, now: Instant) -> Bool {
+        guard round > lastRound else { return false }
         lastRound = round
-        guard awaited == nil, begunAt.map({ now - $0 >= Self.spacing }) ?? true else { return }
+        guard awaited == nil, begunAt.map({ now - $0 >= Self.spacing }) ?? true else { return false }
         awaited = (round, now)
+        isAwaitedQueued = false
         begunAt = now
+        return true
     }
+
+    /// The heartbeat that is being measured waits behind other data, so it cannot show that the way has become longer.
+    mutating func noteQueued() { isAwaitedQueued = true }
 
     mutating func answered(round: UInt64, now: Instant) {
         guard let awaited, round >= awaited.round else { return }
         self.awaited = nil
         // A reply to a later round says only that the time is below this.
         guard round == awaited.round else { return }
-        let sample = now - awaited.since
+        let time = now - awaited.since
+        let known = isAwaitedQueued ? samples.lazy.map(\.unqueued).min() : nil
+        let sample = Sample(measured: time, unqueued: min(time, known ?? time))
         if samples.count < Self.maximumCount { samples.append(sample) } else { samples[next] = sample }
         next = (next + 1) % Self.maximumCount
-        shortest = samples.min()
-        if sample < Self.farAway { noteNear(now: now) }
+        shortest = samples.lazy.map(\.measured).min()
+        if time < Self.farAway { noteNear(now: now) }
         if let since = nearAt, now - since > Self.nearPeriod { nearAt = nil }
     }
 
@@ -55,7 +71,7 @@ struct RoundTrip: Sendable {
     /// and sent again.
     var longest: Duration? {
         guard samples.count >= 8 else { return nil }
-        return samples.sorted()[samples.count * 9 / 10 - 1]
+        return samples.map(\.unqueued).sorted()[samples.count * 9 / 10 - 1]
     }
 }
 

@@ -196,7 +196,9 @@ extension LeaderRules {
         _ at: Int, tellsStored: Bool = false, _ state: borrowing NodeState, _ effects: inout Effects
     ) {
         guard let stream = progress[at].stream else { return }
-        progress[at].contact.roundTrip.sent(round: reads.round, now: state.now)
+        if progress[at].contact.roundTrip.sent(round: reads.round, now: state.now), isLinkFilled(to: at, state) {
+            progress[at].contact.roundTrip.noteQueued()
+        }
         var heartbeat = HeartbeatRequest(
             term: state.currentTerm, leader: state.me, stream: stream, round: reads.round,
             commit: min(progress[at].matchIndex, state.commitIndex), leaderCommit: state.commitIndex,

@@ -330,5 +330,5 @@ struct Progress: Sendable {
     }
 
     private static let probeBytes = 16 << 10
-    private static let worthwhileBytes = 64 << 10
+    static let worthwhileBytes = 64 << 10
 }

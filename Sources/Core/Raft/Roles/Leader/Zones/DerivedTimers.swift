@@ -50,4 +50,17 @@ extension LeaderRules {
         let mayShorten = leadership.timers.mayShorten(now: state.now)
         return needed.isWorthReplacing(old, mayShorten: mayShorten) ? needed : old
     }
+
+    /// Whether a heartbeat to this peer waits behind the data of a member that catches up: the peer itself, or another
+    /// one in its distant zone. That queue ends with this leader, so it would not delay an election.
+    func isLinkFilled(to at: Int, _ state: borrowing NodeState) -> Bool {
+        let zone = progress[at].relay.distantZone
+        for other in progress.indices where other == at || (zone != 0 && progress[other].relay.distantZone == zone) {
+            if case .snapshot = progress[other].state { return true }
+            guard progress[other].inflightBytes >= Progress.worthwhileBytes else { continue }
+            let due = rounds.commitIndex(at: state.now - Self.toleratedLag) ?? state.commitIndex
+            if progress[other].matchIndex < due { return true }
+        }
+        return false
+    }
 }
