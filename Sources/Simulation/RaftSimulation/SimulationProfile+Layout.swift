@@ -116,6 +116,7 @@ extension Configuration {
         take(\.sessionTimeout)
         take(\.steadyInterval)
         take(\.preferenceInterval)
+        take(\.followsWritesAfter)
         take(\.promotesLearners)
         take(\.snapshotPolicy)
         take(\.maximumKeptEntries)

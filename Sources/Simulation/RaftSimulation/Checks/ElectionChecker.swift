@@ -275,7 +275,8 @@ extension ElectionChecker.Watch {
     ///
     /// Invariant I25: A leader without a quorum or a responding disk steps down. Transfers end. A follower that may
     /// lead campaigns if it has no leader. These time limits grow only after late answers or slow writes. The limit for
-    /// the disk is four times as long while the other voters have not stored the last entry either.
+    /// the disk is four times as long while the other voters have not stored the last entry either, and leaves
+    /// time for one handover.
     fileprivate func violation(
         of node: NodeID, now: Int64, isWriting: Bool, pausedUntil: Int64
     ) -> Violation? {

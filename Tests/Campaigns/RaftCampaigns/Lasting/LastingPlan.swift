@@ -24,6 +24,7 @@ struct LastingPlan {
         if chance(25) { profile.preferences = (0..<count).map { _ in random.pick([.ordinary, .never]) } }
         if preferredZone == 0, chance(15) { busyMember = NodeID(random.pick([1, 2, 3])) }
         profile.configuration = Configuration(id: 1, cluster: profile.configuration.cluster)
+        if busyMember != nil { profile.configuration.followsWritesAfter = .seconds(15) }
         profile.leaseWindow = nil
         profile.makesSnapshots = false
         profile.segmentBytes = 64 << 10
