@@ -16,6 +16,7 @@ struct ReplicaSummary {
     /// Whether committed entries wait to be applied.
     var hasBacklog = false
     var lackOfVote: String?
+    var isJoint = false
     var isFull = false
 
     init() {}
@@ -27,6 +28,7 @@ struct ReplicaSummary {
         isRemoved = status.isRemoved
         isMember = !isRemoved && status.configuration?.contains(status.id) != false
         lackOfVote = status.lackOfVote
+        isJoint = status.configuration?.isJoint == true
         isFull = status.logShortage != nil
         isRecovered = status.configuration?.followsRecovery(at: status.last) == true
         applied = status.lastApplied

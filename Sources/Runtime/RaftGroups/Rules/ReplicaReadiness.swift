@@ -63,6 +63,8 @@ struct ReplicaReadiness {
             isCaughtUp = false
             return .other(summary.role == .stopped ? "its replica does not run" : "it knows no leader")
         }
+        // Each move changes the voters for a moment, and all hosts of the group would become unready together.
+        if summary.isJoint, !summary.isFull, let soundAt, now - soundAt < grace { return nil }
         let reason = lackUnderLeader(summary, arrival, &hasReceivedSnapshot)
         soundAt = reason == nil ? now : nil
         return reason
