@@ -396,15 +396,18 @@ struct LeaderRulesTests {
         #expect(desk.summary.leader == nil)
     }
 
-    @Test("A leader whose disk hangs steps down, unless it is the sole voter")
+    @Test("A leader whose disk hangs steps down if it cannot hand over, unless it is the sole voter")
     func hungDisk() {
         let desk = Self.leader()
         desk.step([.command("a")])
         desk.now += .ms(1001)
         desk.step([Self.beats(2, round: 0), Self.accepted(2, 4)])
-        let (transition, acts) = desk.step([.tick])
+        desk.step([.tick])
+        #expect(desk.rules.transfer?.target == 2 && desk.rules.transfer?.cause == .outranked(.health, .stalled))
+        desk.now += .ms(1000)
+        let (transition, acts) = desk.step([Self.beats(2, round: 0), .tick])
         #expect(transition == .become(.follower))
-        #expect(acts == [.note(.warning), .setStreams(to: []), .fail(1, .outcomeUnknown)])
+        #expect(acts == [.note(.warning), .note(.warning), .setStreams(to: []), .fail(1, .outcomeUnknown)])
 
         let sole = Desk(LeaderRules(), term: 3, vote: 1, log: [1], voters: [1])
         sole.begin()
@@ -422,7 +425,12 @@ struct LeaderRulesTests {
         desk.step([.command("a")])
         for count in 1...21 {
             desk.now += .ms(200)
-            let (transition, _) = desk.step([Self.beats(2, round: 0), Self.beats(3, round: 0), .tick])
+            let beats = ([2, 3] as [NodeID]).map { peer -> Message in
+                var reply = HeartbeatReply(term: 3, stream: Self.stream(peer), round: 0, isRejected: false)
+                reply.writeMilliseconds = UInt16(count * 200)
+                return .reply(.heartbeat(reply), from: peer)
+            }
+            let (transition, _) = desk.step(beats + [.tick])
             #expect(transition == (count < 21 ? .stay : .become(.follower)))
         }
     }

@@ -45,6 +45,8 @@ extension LeaderRules {
         voter.isOnProbation = isOnProbation(peer, state) || state.settings.environment.share?.avoids(peer.peer) == true
         if peer.facts.refusesCommands {
             voter.health = peer.facts.isFull == true ? .full : .trapped
+        } else if peer.facts.writeTime > state.longestWrite {
+            voter.health = .stalled
         } else if servingLag(of: peer, state) != nil {
             voter.health = .untested
         } else if isSlow(peer.facts.writeTime, state) {

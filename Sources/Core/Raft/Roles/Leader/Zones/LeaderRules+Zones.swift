@@ -51,11 +51,12 @@ extension LeaderRules {
         guard !lacksMajority(peer, state), let configuration = state.membership.current else { return false }
         guard configuration.policy.durableZones > 1 || !canCommit(state) else { return true }
         let copies = DataCopies(configuration, progress, state)
-        guard let reached = reports(copies)[peer.peer] else {
-            // A release that does not report whom it reaches is trusted after a while.
-            return survey.age(now: state.now) >= state.timing.electionTimeout.upperBound ? canCommit(state) : nil
-        }
-        return !copies.isAbsent(peer.peer) && copies.suffice(reached.contains)
+        let reached = reports(copies)[peer.peer]
+        if let reached, !copies.isAbsent(peer.peer), copies.suffice(reached.contains) { return true }
+        // A follower's first reports precede the answers to its tests.
+        guard survey.age(now: state.now) >= state.timing.electionTimeout.upperBound else { return nil }
+        // A release that does not report whom it reaches is trusted.
+        return reached == nil && canCommit(state)
     }
 
     /// Whom each follower reaches, without the members that would store nothing for any leader.
