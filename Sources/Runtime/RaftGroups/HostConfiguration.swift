@@ -62,21 +62,6 @@ public struct HostConfiguration: Sendable {
     }
 }
 
-extension Configuration {
-    /// The defaults for each of many groups: slower timers, and less memory and log.
-    package init(onHost id: NodeID, cluster: String) {
-        self.init(id: id, cluster: cluster)
-        deriveTiming(
-            from: .init(heartbeatInterval: .milliseconds(200), electionTimeout: .milliseconds(1200)...(.seconds(2))))
-        maximumBackoff = .seconds(10)
-        maximumInflightSnapshotPieces = 8
-        snapshotPolicy = SnapshotPolicy(logBytes: 16 << 20)
-        maximumKeptEntries = 100
-        maximumKeptBytes = 1 << 20
-        maximumHeldBytes = 64 << 20
-    }
-}
-
 /// The groups of one host, as counted every five heartbeat intervals; every fifteen while thousands are idle.
 public struct HostStatus: Hashable, Sendable {
     /// The groups of which this host has a replica.

@@ -8,6 +8,8 @@ package struct NodeEnvironment: Sendable {
     package var needsPorts = false
     /// Whether this node reaches other members only at a ``MemberAddress/peer``.
     package var needsPeerAddresses = false
+    /// Nil unless this library has opened the node's directory and listeners.
+    package var location: NodeLocation?
     /// Nil unless the node is one of many groups on a host.
     package var share: HostShare?
     /// Whether that host belongs to a drill. The generation of a group does not tell.

@@ -184,6 +184,10 @@ public protocol StateMachine: SendableMetatype {
     /// For the state machines of this library. Leave it nil.
     @_documentation(visibility: internal)
     static var machineHooks: MachineHooks<Self>? { get }
+
+    /// For types that run only within a state machine of this library. Leave it nil.
+    @_documentation(visibility: internal)
+    static var refusalAsMachine: RaftError? { get }
 }
 
 /// How a state machine supports client sessions. In a session, a command that is sent again is applied only once.
@@ -219,6 +223,9 @@ extension StateMachine {
     public func localProperties() -> LocalProperties<Self> { LocalProperties() }
     @_documentation(visibility: internal)
     public static var machineHooks: MachineHooks<Self>? { nil }
+
+    @_documentation(visibility: internal)
+    public static var refusalAsMachine: RaftError? { nil }
     public static var makesSnapshots: Bool { false }
     public mutating func snapshot() throws -> StateSnapshot {
         throw RaftError(.snapshotFailed, "\(Self.self) makes no snapshots")

@@ -8,7 +8,7 @@ package struct NodeStart {
         case bootstrap, join, refuse
     }
 
-    /// Who starts the node. That decides how messages name the settings.
+    /// Who starts the node.
     package enum Starter: Sendable {
         case server, program, host
     }
@@ -27,6 +27,8 @@ package struct NodeStart {
     /// The members that the operator has given, if any.
     private let members: ClusterConfiguration?
     package let starter: Starter
+    /// Whether messages name the flags of `serve`, instead of the arguments in Swift.
+    package var usesFlags: Bool
     /// The node's settings. ``check(_:_:)`` adds what the directory says.
     package private(set) var settings: Configuration
     /// The newest snapshot, after ``check(_:_:)``.
@@ -38,7 +40,7 @@ package struct NodeStart {
     private var id: NodeID { settings.id }
     private var mark: StartedMark { StartedMark(beside: path, cluster: settings.cluster, node: id) }
     private var hadData: String { "node \(id) has had data there, as \(mark.path) says" }
-    private var join: String { starter == .server ? "--join" : "members: .join" }
+    private var join: String { usesFlags ? "--join" : "members: .join" }
 
     package init(
         _ settings: Configuration, in path: String, _ origin: Origin, members: ClusterConfiguration?,
@@ -50,6 +52,7 @@ package struct NodeStart {
         self.origin = origin
         self.members = members
         self.starter = starter
+        usesFlags = starter == .server
     }
 
     // MARK: Before the directory is opened
@@ -60,13 +63,13 @@ package struct NodeStart {
     package func directoryMode() throws(RaftError) -> DataDirectory.Mode {
         guard case .empty = try DataDirectory.contents(of: path) else { return .existing }
         let remedy =
-            "correct \(starter == .server ? "--data" : "the path") or mount its disk. If the data is lost, remove the member, and add it again with \(join)"
+            "correct \(usesFlags ? "--data" : "the path") or mount its disk. If the data is lost, remove the member, and add it again with \(join)"
         switch origin {
         case .join: return .create
         case .refuse:
             throw RaftError(
                 .wrongDirectory,
-                "there is no data in \(path). If this node had data, \(remedy). \(starter == .server ? "Use --bootstrap" : "Name the initial members") only for a cluster that has never run"
+                "there is no data in \(path). If this node had data, \(remedy). \(usesFlags ? "Use --bootstrap" : "Name the initial members") only for a cluster that has never run"
             )
         case .bootstrap:
             try checkInitialMembers()
@@ -129,7 +132,7 @@ package struct NodeStart {
         notes += settings.skippedEntries.sorted { $0.index < $1.index }.map {
             .warning("entry \($0) is skipped, as set with `raft log skip`; every member must skip it")
         }
-        if starter == .server, let members, let newest,
+        if usesFlags, let members, let newest,
             case .contradicts = try GivenMembers(members, log.configurations, snapshot: snapshot)
         {
             notes.append(
@@ -139,7 +142,7 @@ package struct NodeStart {
         }
         guard !addresses.isEmpty, !areOld else { return notes }
         let list = addresses.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",")
-        let name = starter == .server ? "--members" : "members"
+        let name = usesFlags ? "--members" : "members"
         return notes + [
             .notice(
                 "\(name) has new addresses that differ from the log: \(list). This node also tries to reach members there. Once they answer, the leader writes the new addresses to the log, and \(name) is no longer needed"
@@ -171,7 +174,7 @@ package struct NodeStart {
     }
 
     private var firstStartWarning: String {
-        starter == .server
+        usesFlags
             ? "created a new data directory \(path) (first start). If node \(id) was ever part of this cluster, stop it now: a member that comes back empty must not be bootstrapped again"
             : "made a new data directory \(path) for a new cluster. If node \(id) was ever part of this cluster, stop it now: it must be removed, and added again with \(join)"
     }
@@ -190,7 +193,7 @@ package struct NodeStart {
         else { return }
         throw RaftError(
             .invalidConfiguration,
-            "node \(id) is a voter with data, and would keep none as a witness; start it \(starter == .server ? "without --witness" : "with its state machine instead of WitnessMachine"). To make it a witness, remove it, and add it again with an empty data directory"
+            "node \(id) is a voter with data, and would keep none as a witness; start it \(usesFlags ? "without --witness" : "with its state machine instead of WitnessMachine"). To make it a witness, remove it, and add it again with an empty data directory"
         )
     }
 
@@ -205,7 +208,7 @@ package struct NodeStart {
         guard !settings.environment.isWitness, isRecorded || lacksState else { return }
         throw RaftError(
             .invalidConfiguration,
-            "node \(id) is a witness of this cluster and has no data; start it with \(starter == .server ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"
+            "node \(id) is a witness of this cluster and has no data; start it with \(usesFlags ? "--witness" : "WitnessMachine"), or remove it and add it again with an empty data directory"
         )
     }
 
@@ -218,7 +221,7 @@ package struct NodeStart {
             ]
         }
         guard let wanted = settings.zone, let recorded = newest.zone(of: id), wanted != recorded else { return [] }
-        let name = starter == .server ? "--zone" : "zone"
+        let name = usesFlags ? "--zone" : "zone"
         var remedy = "run `raft member zone \(id) \(wanted)`"
         if starter == .program { remedy += " or membership.setZone(of: \(id), to: \"\(wanted)\") at the leader" }
         return [
@@ -244,7 +247,7 @@ package struct NodeStart {
             let fact = "says \(members.addressList), but \(path) holds a cluster of \(newest.addressList)"
             throw RaftError(
                 .invalidConfiguration,
-                starter == .server
+                usesFlags
                     ? "--members \(fact); leave the list out: it is needed only for the first start. To change the addresses of all members, list exactly the current members"
                     : "members \(fact). Give the first list or this one. Members come and go by node.membership")
         }

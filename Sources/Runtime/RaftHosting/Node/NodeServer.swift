@@ -68,6 +68,9 @@ package final class NodeServer: Sendable {
             ClusterConfiguration.newest(recovered.configurations, snapshot: start.snapshot), start.settings, logger)
         var completed = start.settings
         completed.environment.needsPeerAddresses = shared.routes.isSeparate
+        completed.environment.location = NodeLocation(
+            directory: settings.directory, listen: settings.listen, peerListen: settings.peerListener?.listen,
+            metrics: settings.metrics, health: settings.health)
         if completed.environment.isWitness {
             completed.environment.clocks = ClockExchange { UTC.nanoseconds }
         } else if start.starter == .program {

@@ -10,6 +10,8 @@ package import RaftTransport
 /// The table of settings in RaftCommandLine fills it from flags and variables, and the public option types convert to it.
 package struct ProcessSettings: Sendable {
     package let kind: NodeStart.Starter
+    /// Whether messages name the flags of `serve`, instead of the arguments in Swift.
+    package var usesFlags: Bool
     /// The settings of the node, or of each replica of a host.
     package var node: Configuration
     package var directory = ""
@@ -50,6 +52,7 @@ package struct ProcessSettings: Sendable {
     package init(_ kind: NodeStart.Starter, _ node: Configuration) {
         self.kind = kind
         self.node = node
+        usesFlags = kind == .server
         // The users of a server must not be able to end each other's sessions, so they share nothing.
         if kind != .server { self.node.maximumSharedReplyBytes = 256 << 20 }
     }
@@ -85,6 +88,7 @@ package struct ProcessSettings: Sendable {
         }
         try GenerationGuard(self).checkStart()
         var start = NodeStart(node, in: directory, kind == .host ? .join : origin, members: members, by: kind)
+        start.usesFlags = usesFlags
         try prepare(&start)
         return start
     }
@@ -121,7 +125,7 @@ package struct ProcessSettings: Sendable {
         return context
     }
 
-    private var bothOption: String { kind == .server ? "--peers-on-both" : "acceptsMembersOnBoth" }
+    private var bothOption: String { usesFlags ? "--peers-on-both" : "acceptsMembersOnBoth" }
 
     /// Loads the certificates for members.
     func routes(_ tls: TLSContext, _ logger: Logger) throws(RaftError) -> PeerRoutes {
@@ -144,7 +148,7 @@ package struct ProcessSettings: Sendable {
         guard let peerListener else {
             guard MemberAddress(own).peer != nil else { return }
             let text =
-                "this node's address \(own) names a listener for members, but it has none; set \(kind == .server ? "--peer-listen" : "options.peerListener")"
+                "this node's address \(own) names a listener for members, but it has none; set \(usesFlags ? "--peer-listen" : "options.peerListener")"
             guard areGiven else { return logger.warning("\(text), or use `raft member move`") }
             throw RaftError(.invalidConfiguration, text)
         }
