@@ -81,7 +81,10 @@ extension Application {
 
     public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.misuseAsMachine }
 
-    package static var misuseAsMachine: RaftError {
+    @_documentation(visibility: internal)
+    public static var refusalAsMachine: RaftError? { misuseAsMachine }
+
+    private static var misuseAsMachine: RaftError {
         RaftError(
             .invalidConfiguration, "\(Self.self) is an Application; pass it as `application:` instead of `machine:`")
     }

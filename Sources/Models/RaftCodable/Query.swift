@@ -26,3 +26,10 @@ public protocol Query: Codable, Sendable {
 extension Query {
     public static var queryName: String { "\(Self.self)" }
 }
+
+extension TrapSubject {
+    /// Names an encoded query without running the program's code.
+    package init(query bytes: [UInt8], named name: String) {
+        self.init(.query, key: "\(name)/\(StableHash.fnv(bytes))", family: name, text: "query \(name)")
+    }
+}

@@ -31,12 +31,12 @@ extension RaftNode {
     private func confirmLeading(_ term: Term) async -> Bool {
         while !Task.isCancelled, withStatus({ $0.leads(in: term) }) {
             if (try? await read { _ in true }) == true { return withStatus { $0.leads(in: term) } }
-            _ = try? await until(within: DutyRules.pauses.lowerBound) { !$0.leads(in: term) }
+            _ = try? await until(within: .milliseconds(100)) { !$0.leads(in: term) }
         }
         return false
     }
 }
 
 extension NodeStatus {
-    func leads(in term: Term) -> Bool { role == .leader && currentTerm == term }
+    package func leads(in term: Term) -> Bool { role == .leader && currentTerm == term }
 }

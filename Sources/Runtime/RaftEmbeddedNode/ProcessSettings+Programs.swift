@@ -1,7 +1,7 @@
 internal import RaftPlatform
-internal import RaftStorage
+package import RaftStorage
 
-// Converts the arguments of `withRaftNode`, `withRaftHost` and their relatives.
+// Converts the arguments of `withRaftNode` and its relatives.
 
 extension ProcessSettings {
     package init(
@@ -10,22 +10,18 @@ extension ProcessSettings {
     ) throws(RaftError) {
         try self.init(.program, id, directory: directory, listen: listen, tls: tls, options, configure)
         (origin, self.members) = (members.origin, try members.configuration)
-        (rejoins, maximumRejoinCount) = (options.rejoins, options.maximumRejoinCount)
-        changesProcess = options.changesProcess
+        adopt(nodeOptions: options)
     }
 
-    init(
-        host id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
-        _ options: HostOptions, _ configure: (inout Configuration) -> Void
-    ) throws(RaftError) {
-        try self.init(.host, id, directory: directory, listen: listen, tls: tls, options, configure)
-        (origin, self.hosts, acceptsUnlistedHosts) = (.join, hosts, options.acceptsUnlistedHosts)
+    /// Takes the options that only a single node has.
+    package mutating func adopt(nodeOptions options: NodeOptions<some StateMachine>) {
         rejoins = options.rejoins
+        maximumRejoinCount = options.maximumRejoinCount
         changesProcess = options.changesProcess
     }
 
     /// Takes the cluster's name from the certificate, and applies the environment and then a program's changes.
-    private init(
+    package init(
         _ kind: NodeStart.Starter, _ id: NodeID, directory: String, listen: String, tls: TLSFiles,
         _ options: some ServingOptions, _ configure: (inout Configuration) -> Void
     ) throws(RaftError) {

@@ -1,10 +1,10 @@
 internal import RaftStorage
 
 /// Decides whether a program may start on the data of another one. Nodes, hosts and `replayRaftDirectory` all ask it.
-struct ReleaseCheck: Sendable {
+package struct ReleaseCheck: Sendable {
     /// The outline of this program, as it is stored and sent to other hosts.
-    var encoded: [UInt8] { outline.encoded }
-    private(set) var outline: ReleaseOutline
+    package var encoded: [UInt8] { outline.encoded }
+    package private(set) var outline: ReleaseOutline
     private let earlier: [UInt8]?
     private let settings: ProcessSettings
     private let warn: @Sendable (String) -> Void
@@ -12,7 +12,7 @@ struct ReleaseCheck: Sendable {
     /// Blocks.
     ///
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    init<Node: ServingNode>(
+    package init<Node: ServingNode>(
         of _: Node.Type, initial: Node.Replicated?, _ settings: ProcessSettings,
         warn: @escaping @Sendable (String) -> Void
     ) {
@@ -37,12 +37,12 @@ struct ReleaseCheck: Sendable {
     }
 
     /// A host on a new machine knows the earlier release only from the others.
-    mutating func noteNewMessages(beside hosts: [NodeID: [UInt8]]) {
+    package mutating func noteNewMessages(beside hosts: [NodeID: [UInt8]]) {
         for other in hosts.values { outline.noteNewMessages(since: other) }
     }
 
     /// False if this program was the last to run on the data.
-    var isNewProgram: Bool { earlier.map(outline.isSame) != true }
+    package var isNewProgram: Bool { earlier.map(outline.isSame) != true }
 
     /// Runs all checks. Blocks, and writes nothing.
     ///
@@ -50,7 +50,7 @@ struct ReleaseCheck: Sendable {
     ///   - hosts: the outlines of the programs on other hosts.
     ///   - logger: hears what is about to run, in case that traps.
     /// - Throws: if the program must not start.
-    func run<Machine>(
+    package func run<Machine>(
         on replicas: [StoredReplica<Machine>], hasData: Bool, beside hosts: [NodeID: [UInt8]] = [:], logger: Logger?
     ) throws(RaftError) {
         // First, because it runs no entry, and names a mistake most exactly.
@@ -72,7 +72,7 @@ struct ReleaseCheck: Sendable {
     }
 
     /// Records this program for the next start. Blocks.
-    func accept() {
+    package func accept() {
         guard earlier != encoded else { return }
         do { try settings.releaseFile.write(encoded) } catch {
             warn("cannot record this program for the check at the next start: \(error.message)")

@@ -3,6 +3,7 @@
 @_exported public import Raft
 @_exported public import RaftApplication
 @_exported public import RaftCodable
+@_exported public import RaftEmbeddedNode
 @_exported public import RaftGroups
 @_exported public import RaftHosting
 @_exported public import RaftRouting

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import RaftApplication
+@testable import RaftCodable
 
 extension ShapeBuilder {
     static func shape(of type: Any.Type) -> StoredShape { DecoderProbe.examine { shape(of: type, $0) } }

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import RaftApplication
+@testable import RaftCodable
 
 private struct Lamp: ReplicatedActor {
     static let kind = "lamp"

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import RaftApplication
+@testable import RaftCodable
 
 /// Values of one type, which between them use all that it can store.
 private protocol Samples {

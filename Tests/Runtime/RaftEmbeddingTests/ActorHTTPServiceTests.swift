@@ -4,6 +4,7 @@ import NIOEmbedded
 import TestSupport
 import Testing
 
+@testable import RaftEmbeddedNode
 @testable import RaftEmbedding
 @testable import RaftHosting
 

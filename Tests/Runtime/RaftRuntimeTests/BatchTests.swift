@@ -4,6 +4,7 @@ import RaftRuntime
 import TestSupport
 import Testing
 
+@testable import RaftEmbeddedNode
 @testable import RaftEmbedding
 @testable import RaftRouting
 

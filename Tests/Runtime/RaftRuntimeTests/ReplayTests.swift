@@ -3,6 +3,7 @@ import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftEmbeddedNode
 @testable import RaftEmbedding
 @testable import RaftRuntime
 

@@ -7,6 +7,7 @@ import Testing
 import Tracing
 
 @testable import RaftApplication
+@testable import RaftEmbeddedNode
 @testable import RaftEmbedding
 @testable import RaftHosting
 

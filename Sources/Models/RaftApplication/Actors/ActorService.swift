@@ -74,3 +74,7 @@ func hashOfActor(_ kind: String, _ id: String) -> UInt64 {
     var id = id
     return StableHash.mix(kind.withUTF8 { StableHash.fnv($0) }, id.withUTF8 { StableHash.fnv($0) })
 }
+
+extension Topic {
+    init(kind: String, id: String) { self.init(hash: hashOfActor(kind, id)) }
+}

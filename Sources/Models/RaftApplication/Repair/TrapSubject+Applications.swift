@@ -37,12 +37,7 @@ extension TrapSubject {
         self.init(activity, key: own.map { "\(family)/\($0.id)" } ?? key(), family: family, item: item, text: text)
     }
 
-    /// Names an encoded query without running the program's code.
-    package init(query bytes: [UInt8], named name: String) {
-        self.init(.query, key: "\(name)/\(StableHash.fnv(bytes))", family: name, text: "query \(name)")
-    }
-
-    /// The same for an ``ActorQuestion``, which is held for its actor whatever its arguments are.
+    /// Names an encoded ``ActorQuestion``, which is held for its actor whatever its arguments are.
     package init(actorQuery bytes: [UInt8], named name: String) {
         guard let id = try? CodedValue.message(Addressed.self, from: bytes, isStrict: false).id else {
             self.init(query: bytes, named: name)

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 extension StateFingerprint {
     /// The fingerprint of a state machine: its fields if it is `Encodable`, otherwise its own digest.
@@ -16,31 +15,5 @@ extension StateFingerprint {
             fingerprinter.add(digest, as: "(stateDigest)")
         }
         return fingerprinter.fingerprint
-    }
-}
-
-extension HostedApplication {
-    private static var sampledTimerCount: Int { 64 }
-
-    /// Visits what a fingerprint has beside the application's own fields. The names are stored, so they must not change.
-    func forEachAddedField(_ visit: (_ name: String, any Encodable) -> Void) {
-        if context.clusterVersion >= .pagedTimers {
-            let timers = context.timers
-            // Unlike a digest, the fields of the sample can be compared with those of another release.
-            visit("(timers)", timers.records(in: timers.queue.sample(limit: Self.sampledTimerCount)))
-            visit("(times of timers)", timers.queue.scheduleDigest)
-            let hasManyEffects = pendingEffectCount > Fingerprinter.maximumKeyCount
-            visit("(effects)", hasManyEffects ? pendingEffectCount : context.effects.records)
-        } else if timerCount + pendingEffectCount > Fingerprinter.maximumKeyCount {
-            visit("(timers)", timerCount)
-            visit("(effects)", pendingEffectCount)
-        } else {
-            visit("(timers)", context.timers.records)
-            visit("(effects)", context.effects.records)
-        }
-        if messageApplier != nil {
-            let digest = context.messageStore.isEmpty ? 0 : context.messageStore.digest(at: context.clusterVersion)
-            visit("(messages)", digest)
-        }
     }
 }

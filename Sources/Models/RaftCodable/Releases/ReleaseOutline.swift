@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// What all releases of a program must agree on: initial states, migrations, and the shapes of what is stored. Pure.
 package struct ReleaseOutline: @unchecked Sendable {
@@ -45,6 +44,20 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
     }
 
+    /// The changes of a state at new versions of the program.
+    package struct Migrations<State> {
+        let versions: [UInt32]
+        let run: (inout State, _ after: UInt32, _ through: UInt32) -> Void
+
+        package init(
+            to versions: [UInt32] = [],
+            run: @escaping (inout State, _ after: UInt32, _ through: UInt32) -> Void = { _, _, _ in }
+        ) {
+            self.versions = versions
+            self.run = run
+        }
+    }
+
     /// A reason against a start.
     package struct Objection: Equatable, Sendable {
         package let text: String
@@ -70,25 +83,14 @@ package struct ReleaseOutline: @unchecked Sendable {
     package init<Machine: StateMachine>(
         machine _: Machine.Type, initial: Machine?, version: UInt32, build: String, start: Start = Start()
     ) {
-        record = Record(version: version, build: build)
-        code = start.code
-        add(machine: initial, migrations: [])
-        addShapes(after: start.earlier.flatMap(Self.record))
+        self.init(version: version, build: build, start: start) { $0.add(machine: initial, migrations: Migrations()) }
     }
 
-    /// The same for an application, or for the actors that it holds.
-    package init<Machine: Application>(
-        application _: Machine.Type, initial: Machine?, version: UInt32, build: String, start: Start = Start()
-    ) {
+    /// - Parameter describe: adds the program's types.
+    package init(version: UInt32, build: String, start: Start, describe: (inout ReleaseOutline) -> Void) {
         record = Record(version: version, build: build)
         code = start.code
-        if let hooks = Machine.actorHooks {
-            for kind in hooks.kinds() { add(actor: kind) }
-        } else {
-            add(machine: initial, migrations: Machine.migrations)
-            add(Machine.Timer.self, as: "the timer")
-            add(Machine.Effect.self, as: "the effect")
-        }
+        describe(&self)
         addShapes(after: start.earlier.flatMap(Self.record))
     }
 
@@ -108,7 +110,7 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     private static let machine = "the state"
 
-    private mutating func add<Machine: StateMachine>(machine: Machine?, migrations: [StateMigration<Machine>]) {
+    package mutating func add<Machine: StateMachine>(machine: Machine?, migrations: Migrations<Machine>) {
         add(Machine.Command.self, as: "the command")
         add(migrations, as: Self.machine)
         guard Machine.sessions != .kept, Machine.makesSnapshots else { return }
@@ -121,38 +123,38 @@ package struct ReleaseOutline: @unchecked Sendable {
         record.flaws[Self.machine] = "the initial state cannot be saved and read back: \(fault)"
     }
 
-    private mutating func add<Target: ReplicatedActor>(actor _: Target.Type) {
-        let subject = "the state of \(Target.kind)"
+    /// - Parameter migrated: returns the state of a new actor after all migrations.
+    package mutating func add<State: Encodable>(
+        actor kind: String, initial: State, migrations: Migrations<State>, migrated: () -> State
+    ) {
+        let subject = "the state of \(kind)"
         isOfActors = true
-        add(Target.self, as: subject)
-        add(Target.Timer.self, as: "the timer of \(Target.kind)")
-        add(Target.Effect.self, as: "the effect of \(Target.kind)")
-        for message in Target.messages.map({ $0 as any ActorMessage.Type }) { add(message: message) }
-        add(Target.migrations, as: subject)
-        if let fault = add(initial: Target(), Target.migrations, as: subject) {
+        add(State.self, as: subject)
+        add(migrations, as: subject)
+        if let fault = add(initial: initial, migrations, as: subject) {
             record.flaws[subject] = "\(subject) cannot be saved and read back: \(fault)"
-        } else if let path = Self.difference(Target(migratedTo: .max), Target(migratedTo: .max))?.path {
+        } else if let path = Self.difference(migrated(), migrated())?.path {
             record.initialStates[subject] = nil
             record.flaws[subject] =
                 "\(subject) begins with another \(path) each time; set it in a message, from context.random or context.now"
         }
     }
 
-    private mutating func add<Message: ActorMessage>(message _: Message.Type) {
-        let subject = Self.subject(ofMessage: Message.name, to: Message.Target.kind)
+    package mutating func add(message: Any.Type, reply: Any.Type, named name: String, to kind: String) {
+        let subject = Self.subject(ofMessage: name, to: kind)
         messages.append(subject)
-        add(Message.self, as: subject)
+        add(message, as: subject)
         // Sessions, idempotency keys and messages between actors store replies.
-        add(Message.Reply.self, as: "the reply to \(subject)")
+        add(reply, as: "the reply to \(subject)")
     }
 
-    private mutating func add(_ type: Any.Type, as subject: String) {
+    package mutating func add(_ type: Any.Type, as subject: String) {
         guard let coded = type as? any Codable.Type, type != Never.self else { return }
         types[subject] = coded
     }
 
-    private mutating func add(_ migrations: [StateMigration<some Any>], as subject: String) {
-        let (versions, own) = (Set(migrations.map(\.version)).sorted(), record.version)
+    private mutating func add(_ migrations: Migrations<some Any>, as subject: String) {
+        let (versions, own) = (Set(migrations.versions).sorted(), record.version)
         record.migrations[subject] = versions
         guard let wrong = versions.first(where: { $0 == 0 || $0 > own }) else { return }
         record.flaws["the migrations of \(subject)"] =
@@ -160,12 +162,12 @@ package struct ReleaseOutline: @unchecked Sendable {
     }
 
     /// Returns why the state cannot be saved and read back; nil if it can.
-    private mutating func add<State>(initial: State, _ migrations: [StateMigration<State>], as subject: String)
+    private mutating func add<State>(initial: State, _ migrations: Migrations<State>, as subject: String)
         -> String?
     {
         var (state, stages, reached) = (initial, [[UInt8]](), UInt32(0))
         for version in [0] + (record.migrations[subject] ?? []) {
-            migrations.run(on: &state, after: exchange(&reached, with: version), through: version)
+            migrations.run(&state, exchange(&reached, with: version), version)
             guard let coded = state as? any Codable else { return nil }
             do { stages.append(try CodedValue.state(coded)) } catch { return CodedValue.reason(error) }
         }
@@ -211,7 +213,7 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     // MARK: New messages
 
-    static func subject(ofMessage name: String, to kind: String) -> String { "message \(name) of \(kind)" }
+    package static func subject(ofMessage name: String, to kind: String) -> String { "message \(name) of \(kind)" }
 
     /// The version that each new message needs, whatever its `requiredVersion` says.
     package var firstVersions: [String: UInt32] { record.firstVersions ?? [:] }

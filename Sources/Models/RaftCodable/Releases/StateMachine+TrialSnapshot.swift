@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 extension StateMachine {
     /// Why a snapshot of this state would fail; nil if it would not. Call it only if a copy is independent.

@@ -7,7 +7,7 @@ internal import Synchronization
 /// it has not been read for ``capacity`` changes. So it costs nothing while nobody waits.
 ///
 /// Invariant: a reader hears of every change after its cursor, or that anything may have changed.
-final class RecentChanges: Sendable {
+package final class RecentChanges: Sendable {
     struct Cursor {
         fileprivate let source: RecentChanges
         /// The number of the next change.
@@ -26,8 +26,10 @@ final class RecentChanges: Sendable {
     private let isRecording = Atomic(false)
     private let state = Locked(State())
 
+    package init() {}
+
     @inline(__always)
-    func note(_ topic: @autoclosure () -> Topic) {
+    package func note(_ topic: @autoclosure () -> Topic) {
         if isRecording.load(ordering: .relaxed) { record(topic()) }
     }
 
@@ -41,7 +43,7 @@ final class RecentChanges: Sendable {
     }
 
     /// Makes every cursor useless.
-    func noteChangeOfAll() {
+    package func noteChangeOfAll() {
         state.withLock { state in
             state = State(first: state.first + state.topics.count + 1)
             isRecording.store(false, ordering: .relaxed)

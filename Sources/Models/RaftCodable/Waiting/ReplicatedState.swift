@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// A value that was read from a state machine.
 public struct Observed<Value: Sendable>: Sendable {
@@ -42,7 +41,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
 
     package init(add: @escaping @Sendable (StateWait, _ condition: @escaping Condition) -> Void) { self.add = add }
 
-    func part<Part>(_ part: @escaping @Sendable (borrowing Machine) -> Part) -> ReplicatedState<Part> {
+    package func part<Part>(_ part: @escaping @Sendable (borrowing Machine) -> Part) -> ReplicatedState<Part> {
         ReplicatedState<Part> { wait, condition in add(wait) { condition(part($0), $1) } }
     }
 

@@ -59,7 +59,7 @@ package final class StateWait: Sendable {
 
 /// All waits for the state of one node. They share one read after each run of entries, which skips those whose
 /// ``Topic`` has not changed.
-final class StateWaiters<Machine: StateMachine>: Sendable {
+package final class StateWaiters<Machine: StateMachine>: Sendable {
     private struct Waiter {
         let wait: StateWait
         let condition: ReplicatedState<Machine>.Condition
@@ -98,7 +98,7 @@ final class StateWaiters<Machine: StateMachine>: Sendable {
     private let state = Locked(State())
     private let recentChanges: @Sendable (borrowing Machine) -> RecentChanges?
 
-    init(
+    package init(
         _ node: RaftNode<Machine>,
         recentChanges: @escaping @Sendable (borrowing Machine) -> RecentChanges? = { _ in nil }
     ) {

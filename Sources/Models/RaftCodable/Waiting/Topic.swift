@@ -2,7 +2,7 @@
 package struct Topic: Hashable, Sendable {
     let hash: UInt64
 
-    init(kind: String, id: String) { hash = hashOfActor(kind, id) }
+    package init(hash: UInt64) { self.hash = hash }
 }
 
 /// A query whose answer depends on one topic alone.

@@ -14,16 +14,16 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     /// Returns why a host refuses every call for a group of this name.
     package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
     /// For rules that the library has made, where the program lists its queries elsewhere.
-    var remedyForUnknownQuery: String?
+    package var remedyForUnknownQuery: String?
     /// Nil unless the state machine holds actors.
-    var actorCalls: ActorCallList?
+    package var actorCalls: (any CallList)?
 
     /// Allows nothing.
     public init() {}
 
-    var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
+    package var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
 
-    func validate() throws(RaftError) {
+    package func validate() throws(RaftError) {
         guard let name = ambiguousName else { return }
         throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
     }
@@ -57,7 +57,7 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     }
 
     /// - Parameter subject: names an encoded query, for the case that it traps.
-    mutating func allow<Asked: Query>(
+    package mutating func allow<Asked: Query>(
         _ type: Asked.Type, subject: @escaping @Sendable ([UInt8]) -> TrapSubject,
         inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
     ) where Asked.Machine == Machine {

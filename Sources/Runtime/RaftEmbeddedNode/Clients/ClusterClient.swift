@@ -27,12 +27,12 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         }
     }
 
-    let client: CallRouter
+    package let client: CallRouter
     private let waits: WaitConnections
     private let groupName: String?
-    let tracer: (any CallTracer)?
+    package let tracer: (any CallTracer)?
     private var timeout: Duration { client.options.timeout }
-    var router: CallRouter { client.router(of: groupName) }
+    package var router: CallRouter { client.router(of: groupName) }
 
     /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
     ///
@@ -47,16 +47,16 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         self.init(checked: endpoints, tls: try TLSContext(tls), options: options)
     }
 
-    convenience init(checked endpoints: [String], tls: TLSContext, options: Options) {
+    package convenience init(checked endpoints: [String], tls: TLSContext, options: Options) {
         self.init(tracer: options.tracer) { CallRouter(endpoints: endpoints, tls: tls, options: options.ofRouter) }
     }
 
-    init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {
+    package init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {
         self.tracer = tracer
         (client, waits, groupName) = (connect(), WaitConnections(connect: connect), nil)
     }
 
-    init(_ other: ClusterClient<some StateMachine>, group: String) {
+    package init(_ other: ClusterClient<some StateMachine>, group: String) {
         client = other.client
         waits = other.waits
         groupName = group
@@ -100,7 +100,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     }
 
     /// Ends the span, and returns the bytes of the output.
-    func propose(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?) async throws(RaftClientError)
+    package func propose(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?)
+        async throws(RaftClientError)
         -> [UInt8]
     {
         let output: [UInt8]
@@ -167,7 +168,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     }
 
     /// Returns the first answer that differs from `last`.
-    func change(
+    package func change(
         of request: AskRequest, after last: AskResponse?, until deadline: Duration?
     ) async throws(RaftClientError) -> AskResponse {
         var request = request
@@ -221,14 +222,4 @@ public func withClusterClient<Machine: StateMachine, Value>(
 ) async throws -> Value {
     let client = try ClusterClient<Machine>(endpoints: endpoints, tls: tls, options: options)
     return try await withClosing(client, body) { await client.close() }
-}
-
-extension ClusterClient where Machine: Application, Machine.Output == CodedOutput<Machine.PlainOutput> {
-    /// Replicates a command, and returns what `apply` has returned for it.
-    @discardableResult
-    public func propose(
-        _ command: Machine.Command, timeout: Duration? = nil
-    ) async throws(RaftClientError) -> Machine.PlainOutput {
-        (try await propose(command, timeout: timeout) as Machine.Output).value
-    }
 }

@@ -1,7 +1,7 @@
 /// The results of batches that did not fit into one response, until their clients ask for them.
 ///
 /// A command cannot be asked again instead: its session need not have kept the reply.
-final class KeptResults: Sendable {
+package final class KeptResults: Sendable {
     /// Counts as answers of the caller's connection for as long as it exists.
     final class Rest: @unchecked Sendable {
         // @unchecked: changed only before it is kept.
@@ -38,7 +38,7 @@ final class KeptResults: Sendable {
         return number
     }
 
-    func contains(_ number: UInt64) -> Bool { rests.withLock { $0[number] != nil } }
+    package func contains(_ number: UInt64) -> Bool { rests.withLock { $0[number] != nil } }
 
     /// Serves ``ClientMethods/readRest``.
     func serve(_ call: ServerCall) throws(RPCStatus) {

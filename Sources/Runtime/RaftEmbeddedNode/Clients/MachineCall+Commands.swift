@@ -11,7 +11,8 @@ extension MachineCall {
         var (commands, refusals): ([EncodedCommand], [RPCStatus?]) = ([], [])
         commands.reserveCapacity(requests.count)
         refusals.reserveCapacity(requests.count)
-        var check = memoryCheck
+        let screen = service.screen(self)
+        var decoded: [Machine.Command]? = screen == nil ? nil : []
         var buffer: [UInt8] = []
         scope.run(refusingThrough: responder) {
             node.codingCommands {
@@ -23,7 +24,7 @@ extension MachineCall {
                         if let held = traps?.refusal(of: request.command, for: Machine.self) {
                             throw RPCStatus(held)
                         }
-                        commands.append(try admit(request, noting: &check, buffer: &buffer))
+                        commands.append(try admit(request, noting: &decoded, buffer: &buffer))
                         refusals.append(nil)
                     } catch {
                         refusals.append(error)
@@ -34,8 +35,14 @@ extension MachineCall {
         var options = ProposalOptions(call, forwards: forwards)
         options.trace = observed?.trace
         let batch = AdmittedBatch(commands: commands, refusals: refusals)
-        guard let check else { return propose(batch, options, outputs, scope) }
-        run(check, on: batch) { [self, options] in propose($0, options, outputs, scope) }
+        guard let screen, let decoded else { return propose(batch, options, outputs, scope) }
+        screen(decoded, batch.commands.map(\.session)) { [self, options] result in
+            switch result {
+            case .failure(let error): responder.fail(RPCStatus(error))
+            case .success(let further):
+                loop.post(Block { [self] in propose(batch.refusing(further), options, outputs, scope) })
+            }
+        }
     }
 
     private func propose(
@@ -69,7 +76,7 @@ extension MachineCall {
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
-    private func admit(_ request: ReceivedCommand, noting check: inout MemoryCheck?, buffer: inout [UInt8])
+    private func admit(_ request: ReceivedCommand, noting decoded: inout [Machine.Command]?, buffer: inout [UInt8])
         throws(RPCStatus) -> EncodedCommand
     {
         let command = try reading("command") { try Machine.Command(decoding: request.command) }
@@ -83,7 +90,7 @@ extension MachineCall {
             requiredVersion: command.requiredVersion,
             session: request.session)
         encoded.requiredFeature = command.requiredFeature
-        check?.commands.append(command)
+        decoded?.append(command)
         return encoded
     }
 

@@ -1,14 +1,14 @@
 /// One call of a ``MachineService``, with the node that serves it. A single command or query is served as a batch of
 /// one.
-final class MachineCall<Machine: StateMachine>: Sendable {
-    let call: ServerCall
-    let node: any ServingNode<Machine>
-    let group: String
-    let service: MachineService<Machine>
-    let loop: any Loop
+package final class MachineCall<Machine: StateMachine>: Sendable {
+    package let call: ServerCall
+    package let node: any ServingNode<Machine>
+    package let group: String
+    package let service: MachineService<Machine>
+    package let loop: any Loop
     let observed: ObservedCall?
 
-    init(
+    package init(
         call: ServerCall, node: any ServingNode<Machine>, group: String, service: MachineService<Machine>,
         loop: any Loop
     ) {
@@ -21,11 +21,11 @@ final class MachineCall<Machine: StateMachine>: Sendable {
     }
 
     /// Runs `body`, and fails the call with its error.
-    func failing(_ body: () throws -> Void) {
+    package func failing(_ body: () throws -> Void) {
         do { try body() } catch { responder.fail(RPCStatus(ending: error)) }
     }
 
-    var caller: String? { service.isForHosts ? nil : call.principal.uri }
+    package var caller: String? { service.isForHosts ? nil : call.principal.uri }
     var acceptsCommands: Bool { service.isForHosts || service.rules.allowsCommand != nil }
     var responder: Responder { Responder(call: call, kept: service.kept, observed: observed) }
 
@@ -34,7 +34,7 @@ final class MachineCall<Machine: StateMachine>: Sendable {
         try node.serveSession(call)
     }
 
-    func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
+    package func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
         do { return try body() } catch {
             throw RPCStatus(
                 refusing:
@@ -55,7 +55,7 @@ extension RPCStatus {
 }
 
 extension ServingNode {
-    var traps: ReplicaTraps? { raft.traps }
+    package var traps: ReplicaTraps? { raft.traps }
     func check(commandBytes count: Int) throws(RPCStatus) {
         do throws(RaftError) { try raft.check(payloadBytes: count) } catch { throw RPCStatus(error) }
     }

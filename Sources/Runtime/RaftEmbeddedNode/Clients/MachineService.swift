@@ -1,27 +1,26 @@
 /// Implements the methods for a program's own state machine, on a single node or on all replicas of a host. Their messages
 /// are in Protos/calls.proto.
-final class MachineService<Machine: StateMachine>: Sendable {
-    let rules: ClientRules<Machine>
+package final class MachineService<Machine: StateMachine>: Sendable {
+    package let rules: ClientRules<Machine>
     /// Whether the callers are the programs on hosts, which may send every command and every listed query.
-    let isForHosts: Bool
+    package let isForHosts: Bool
     /// Nil if outputs cannot be sent.
     let outputs = OutputCodec<Machine.Output>.declared
-    let audit: AuditLog
-    let kept: KeptResults
-    /// Nil on a single node.
-    let memoryPressure: MemoryPressure?
-    let exporter: ActorExporter?
+    package let audit: AuditLog
+    package let kept: KeptResults
+    /// Returns what the commands of a call must pass before they enter the log; nil if they all may.
+    let screen: @Sendable (MachineCall<Machine>) -> CommandScreen<Machine>?
     /// Nil if calls are neither counted nor traced.
     let monitor: CallMonitor?
 
-    init(
-        _ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, memoryPressure: MemoryPressure? = nil,
-        exporter: ActorExporter? = nil, monitor: CallMonitor?, isForHosts: Bool = false
+    package init(
+        _ rules: ClientRules<Machine>, audit: AuditLog, timers: any Loop, monitor: CallMonitor?,
+        isForHosts: Bool = false,
+        screen: @escaping @Sendable (MachineCall<Machine>) -> CommandScreen<Machine>? = { _ in nil }
     ) {
         (self.rules, self.isForHosts) = (rules, isForHosts)
         self.audit = audit
-        self.memoryPressure = memoryPressure
-        self.exporter = exporter
+        self.screen = screen
         self.monitor = monitor
         kept = KeptResults(timers)
     }
@@ -29,7 +28,7 @@ final class MachineService<Machine: StateMachine>: Sendable {
     /// - Parameters:
     ///   - group: empty on a single node.
     ///   - loop: decodes requests, asks the rules and encodes answers, so that neither heartbeats nor commands wait for that.
-    func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "", loop: any Loop) {
+    package func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "", loop: any Loop) {
         let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
         case ClientMethods.propose.id, ClientMethods.proposeBatch.id:
@@ -37,7 +36,6 @@ final class MachineService<Machine: StateMachine>: Sendable {
         case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
             loop.post(Block { own.failing { try own.ask() } })
         case ClientMethods.readRest.id: loop.post(Block { [kept] in own.failing { try kept.serve(call) } })
-        case ClientMethods.inspectActors.id: loop.post(Block { own.failing { try own.inspectActors() } })
         default: own.failing { try own.serveSession() }
         }
     }
@@ -45,11 +43,9 @@ final class MachineService<Machine: StateMachine>: Sendable {
 
 extension ClientMethods {
     /// The methods of ``MachineService``.
-    static let ofMachines = [
+    package static let ofMachines = [
         propose, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession, closeSession,
     ]
-    /// Those that it serves on a host.
-    static let ofGroups = ofMachines + [inspectActors]
 }
 
 extension ServiceTable {

@@ -19,23 +19,9 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
 
     var raft: RaftNode<Replicated> { get }
     var state: ReplicatedState<Served> { get }
-    /// Metrics, by their names without `raft_`.
-    var gauges: [String: Double] { get }
-    /// What waits for an operator.
-    var problem: String? { get }
-    /// Nil unless it holds actors.
-    var batchReceiver: (any BatchReceiver)? { get }
-    /// Nil unless it holds actors.
-    var actorNode: (any ActorNode)? { get }
-    /// As of the last ``measureState()``; nil unless it runs an application.
-    var stateSize: StateSize? { get }
 
+    /// Measures what only the metrics need.
     func measureState()
-
-    /// - Parameter sessions: one for each command.
-    func findDemands(
-        of commands: [Served.Command], in sessions: [SessionRequest?], for caller: String?, timeout: Duration?,
-        completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void)
 
     /// - Parameter encode: for outputs that are not stored.
     func propose(
@@ -63,18 +49,8 @@ extension RaftNode: ServingNode {
     }
 
     package var raft: RaftNode<Machine> { self }
-    package var gauges: [String: Double] { [:] }
-    package var problem: String? { nil }
-    package var batchReceiver: (any BatchReceiver)? { nil }
-    package var actorNode: (any ActorNode)? { nil }
-    package var stateSize: StateSize? { nil }
 
     package func measureState() {}
-
-    package func findDemands(
-        of commands: [Machine.Command], in sessions: [SessionRequest?], for caller: String?, timeout: Duration?,
-        completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
-    ) { completion(.success(commands.map { _ in .change })) }
 
     package func propose(
         _ commands: [EncodedCommand], for caller: String?, options: ProposalOptions,
@@ -84,34 +60,4 @@ extension RaftNode: ServingNode {
 
     package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
     package func admissionRefusal(of command: Machine.Command) -> RaftError? { nil }
-}
-
-extension ApplicationNode: ServingNode {
-    package static func make(
-        _ configuration: Configuration, on loop: any Loop, _ system: ProcessSystem, logger: Logger,
-        makeNode: (Configuration) throws(RaftError) -> RaftNode<HostedApplication<Machine>>
-    ) throws(RaftError) -> ApplicationNode {
-        try ApplicationNode(
-            configuration, on: loop, wallClock: { LeaderTime(sinceEpoch: system.wallClock()) },
-            logger: logger, makeNode: makeNode)
-    }
-
-    package static func outline(
-        initial: HostedApplication<Machine>?, version: UInt32, build: String, start: ReleaseOutline.Start
-    ) -> ReleaseOutline {
-        ReleaseOutline(
-            application: Machine.self, initial: initial?.application, version: version, build: build, start: start)
-    }
-
-    package var problem: String? { agendaStatus?.problems.first }
-
-    package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices {
-        let agenda = AgendaService(
-            node: self, audit: shared.audit, loop: shared.thread(named: "raft-agenda"), scope: scope)
-        var services = MachineServices()
-        services.admin = agenda.table
-        services.application = { agenda.status }
-        services.gauges = { self.gauges }
-        return services
-    }
 }

@@ -1,6 +1,6 @@
 /// The connections on which a ``ClusterClient`` waits. A connection has a limited number of calls in flight, so idle waits
 /// would keep commands, and further waits, from being sent.
-final class WaitConnections: Sendable {
+package final class WaitConnections: Sendable {
     /// Below the default of ``TransportLimits/maximumCallsInFlight``.
     static let capacity = 1000
 
@@ -8,9 +8,11 @@ final class WaitConnections: Sendable {
     /// Nil after ``close()``.
     private let lanes = Locked<[(client: CallRouter, count: Int)]?>([])
 
-    init(connect: @escaping @Sendable () -> CallRouter) { self.connect = connect }
+    package init(connect: @escaping @Sendable () -> CallRouter) { self.connect = connect }
 
-    func ask(_ request: AskRequest, in group: String?, timeout: Duration) async throws(RaftClientError) -> AskResponse {
+    package func ask(_ request: AskRequest, in group: String?, timeout: Duration) async throws(RaftClientError)
+        -> AskResponse
+    {
         guard let client = take() else { throw RaftClientError(.cancelled, "the client is closed") }
         let result: Result<AskResponse, RaftClientError>
         do { result = .success(try await client.router(of: group).ask(request, timeout: timeout)) } catch {
@@ -20,7 +22,7 @@ final class WaitConnections: Sendable {
         return try result.get()
     }
 
-    func close() async {
+    package func close() async {
         for lane in lanes.withLock({ $0.take() }) ?? [] { await lane.client.close() }
     }
 
@@ -29,7 +31,7 @@ final class WaitConnections: Sendable {
     }
 
     /// Returns nil after ``close()``.
-    func take() -> CallRouter? {
+    package func take() -> CallRouter? {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return nil }
             defer { kept = lanes }
@@ -41,7 +43,7 @@ final class WaitConnections: Sendable {
     }
 
     /// Returns the clients that are no longer needed. Two idle ones stay, because most waits come back at once.
-    func giveBack(_ client: CallRouter) -> [CallRouter] {
+    package func giveBack(_ client: CallRouter) -> [CallRouter] {
         lanes.withLock { kept in
             guard var lanes = kept.take() else { return [] }
             defer { kept = lanes }

@@ -9,7 +9,7 @@ final class CallMetrics: Sendable {
     /// Created on demand, because most calls fail in few ways.
     private let failures = Locked<[RPCStatus.Code: Counter]>([:])
 
-    init(of call: ActorCallList.Call, _ factory: any MetricsFactory) {
+    init(of call: CallName, _ factory: any MetricsFactory) {
         self.factory = factory
         labels = [("kind", call.kind), ("name", call.name), ("type", call.isQuery ? "query" : "message")]
         times = CoreMetrics.Timer(label: "raft_actor_call_seconds", dimensions: labels, factory: factory)

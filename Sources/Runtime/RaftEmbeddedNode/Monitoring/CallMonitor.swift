@@ -1,9 +1,10 @@
-internal import CoreMetrics
+package import CoreMetrics
 
 /// What a process needs to count and to trace the commands and queries that it serves.
 package final class CallMonitor: Sendable {
     /// Nil unless the state machine holds actors.
-    let list: ActorCallList?
+    let list: (any CallList)?
+    let names: [CallName]
     /// One for each call in the list, or none.
     let metrics: [CallMetrics]
     let tracer: (any NodeTracer)?
@@ -11,17 +12,25 @@ package final class CallMonitor: Sendable {
     let clock: any Loop
 
     /// Nil if the process does neither, so that its calls pay nothing.
-    init?(_ list: ActorCallList?, backend: (any MetricsFactory)?, settings: Configuration, clock: any Loop) {
+    package init?(_ list: (any CallList)?, backend: (any MetricsFactory)?, settings: Configuration, clock: any Loop) {
         self.list = list
         self.clock = clock
-        metrics = backend.flatMap { backend in list?.calls.map { CallMetrics(of: $0, backend) } } ?? []
+        let names = list?.names ?? []
+        self.names = names
+        metrics = backend.map { backend in names.map { CallMetrics(of: $0, backend) } } ?? []
         tracer = settings.tracer
         node = settings.id
         if metrics.isEmpty, tracer == nil { return nil }
     }
 
-    convenience init?(_ list: ActorCallList?, _ shared: SharedServices) {
+    package convenience init?(_ list: (any CallList)?, _ shared: SharedServices) {
         self.init(list, backend: shared.metricsBackend, settings: shared.settings.node, clock: shared.loop)
+    }
+
+    /// Counts a call that has reached no replica.
+    package func count(_ code: RPCStatus.Code, of call: CallName) {
+        guard !metrics.isEmpty, let position = names.firstIndex(of: call) else { return }
+        metrics[position].count(code)
     }
 
     /// Nil if the call is neither counted nor traced. A wait for a change is neither, because its time says nothing.

@@ -26,11 +26,12 @@ final class ObservedCall: Sendable {
     var trace: TraceContext? { state.withLock { $0.span }?.context ?? callerSpan }
 
     /// - Parameter find: returns the position of each command or query in the list.
-    func begin(_ find: (ActorCallList) -> [Int?]) {
+    func begin(_ find: (any CallList) -> [Int?]) {
         var begun = State(listed: monitor.list.map(find) ?? [])
         if let callerSpan {
             var name = method.name
-            if case let position?? = begun.listed.first, let call = monitor.list?.calls[position] {
+            if case let position?? = begun.listed.first {
+                let call = monitor.names[position]
                 name = "\(call.kind)/\(call.name)"
             }
             begun.span = monitor.tracer?.beginSpan(name, under: callerSpan, on: monitor.node)
@@ -40,7 +41,7 @@ final class ObservedCall: Sendable {
 
     func end(_ position: Int, with result: Responder.CallResult) {
         var failure = result.failure
-        if case .success(let output) = result, monitor.list != nil, let reason = ClientMessage.refusal(in: output) {
+        if case .success(let output) = result, let reason = monitor.list?.refusal(in: output) {
             failure = RPCStatus(refusing: reason)
         }
         if callerSpan != nil { state.withLock { $0.span.take() }?.end(failure: failure?.message) }

@@ -19,7 +19,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
     package static func open(
         _ settings: ProcessSettings, machine: sending Machine, _ rules: ClientRules<Node.Served>, logger: Logger
     ) async throws(RaftError) -> DurableNode {
-        if let application = Machine.self as? any Application.Type { throw application.misuseAsMachine }
+        if let refusal = Machine.refusalAsMachine { throw refusal }
         try rules.validate()
         // A recovery uses the machine first, and is done with it before the node gets it.
         nonisolated(unsafe) let machine = machine
@@ -92,6 +92,12 @@ package final class DurableNode<Node: ServingNode>: Sendable {
         server.shared.repeatForMetrics { [node] in node.measureState() }
     }
 
+    /// Reads the certificates again, and reopens the audit log.
+    package func reload(_ cause: String) {
+        server.shared.reloadCertificates(cause)
+        server.shared.audit.reopen()
+    }
+
     /// Stops the node, if nobody has, and closes everything. The directory can be opened again when this returns, also when
     /// the calling task is cancelled.
     package func close() async {
@@ -116,7 +122,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
     }
 
     /// Runs the node for as long as `body` takes, and closes everything.
-    func run<Value: Sendable>(_ body: @escaping @Sendable (Node) async throws -> Value) async throws
+    package func run<Value: Sendable>(_ body: @escaping @Sendable (Node) async throws -> Value) async throws
         -> Value
     {
         serve()

@@ -94,17 +94,3 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
         id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: InitialMembers(members),
         options: options, configure: configure, logger: logger, body)
 }
-
-/// Runs one durable member of an application's cluster, whose first voters are in a dictionary.
-@_disfavoredOverload
-public func withRaftNode<Machine: Application, Value: Sendable>(
-    id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles,
-    members: [NodeID: String],
-    options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
-    logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ApplicationNode<Machine>) async throws -> Value
-) async throws -> Value {
-    try await withRaftNode(
-        id: id, directory: directory, application: application, listen: listen, tls: tls,
-        members: InitialMembers(members),
-        options: options, configure: configure, logger: logger, body)
-}

@@ -12,13 +12,14 @@ public struct RaftReplay<Machine: StateMachine> {
     public let comparedEntry: LogID?
     /// What a start would log, such as a difference that `Configuration.acceptsChangedReplay` allows.
     public let warnings: [String]
-    fileprivate var effects: Any?
-}
+    package let effects: Any?
 
-extension RaftReplay where Machine: Application {
-    /// The effects that this program would run as leader.
-    public var pendingEffects: [(effect: Machine.Effect, id: EffectID)] {
-        effects as? [(effect: Machine.Effect, id: EffectID)] ?? []
+    package init(state: Machine, entryCount: Int, comparedEntry: LogID?, warnings: [String], effects: Any? = nil) {
+        self.state = state
+        self.entryCount = entryCount
+        self.comparedEntry = comparedEntry
+        self.warnings = warnings
+        self.effects = effects
     }
 }
 
@@ -41,27 +42,11 @@ public func replayRaftDirectory<Machine: StateMachine>(
     machine: () -> sending Machine
 ) throws -> RaftReplay<Machine> {
     try withoutActuallyEscaping(machine) { machine in
-        try replay(directory, as: RaftNode<Machine>.self, group: group, configure: configure, machine: machine)
+        try replayDirectory(directory, as: RaftNode<Machine>.self, group: group, configure: configure, machine: machine)
     }
 }
 
-/// The same for an `Application`. No effect runs, and only the timers fire that have fired before.
-@discardableResult
-public func replayRaftDirectory<Machine: Application>(
-    _ directory: String, group: String? = nil, configure: (inout Configuration) -> Void = { _ in },
-    machine: () -> sending Machine
-) throws -> RaftReplay<Machine> {
-    let hosted = try withoutActuallyEscaping(machine) { machine in
-        try replay(directory, as: ApplicationNode<Machine>.self, group: group, configure: configure) {
-            HostedApplication(machine())
-        }
-    }
-    return RaftReplay(
-        state: hosted.state.application, entryCount: hosted.entryCount, comparedEntry: hosted.comparedEntry,
-        warnings: hosted.warnings, effects: hosted.state.unfinishedEffects)
-}
-
-private func replay<Node: ServingNode, Machine>(
+package func replayDirectory<Node: ServingNode, Machine>(
     _ directory: String, as _: Node.Type, group: String?, configure: (inout Configuration) -> Void,
     machine: @escaping () -> sending Machine
 ) throws -> RaftReplay<Machine> where Node.Replicated == Machine {

@@ -1,7 +1,7 @@
 /// Runs one durable member of a cluster for as long as `body` takes.
 ///
 /// ```swift
-/// import RaftRuntime
+/// import RaftNodes
 ///
 /// try await withRaftNode(
 ///     id: 1, directory: "/var/lib/votes", machine: Votes(), listen: "0.0.0.0:7001",
@@ -61,20 +61,4 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
         node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
     return try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine, options.clients, logger: logger)
         .run(body)
-}
-
-/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, for an `Application`: a state machine
-/// with time, timers and effects.
-public func withRaftNode<Machine: Application, Value: Sendable>(
-    id: NodeID, directory: String, application: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
-    options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
-    logger: Logger = Logger(label: "raft"), _ body: @escaping @Sendable (ApplicationNode<Machine>) async throws -> Value
-) async throws -> Value {
-    let settings = try ProcessSettings(
-        node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
-    let machine = HostedApplication(application)
-    return try await DurableNode<ApplicationNode<Machine>>.open(
-        settings, machine: machine, options.clients, logger: logger
-    ).run(
-        body)
 }

@@ -1,13 +1,13 @@
 extension MachineCall {
     /// Serves `ClientMethods.inspectActors`. The role of the caller has been checked.
-    func inspectActors() throws(RPCStatus) {
-        guard let actors = node.actorNode else { throw RPCStatus(refusing: "group \(group) holds no actors") }
+    func inspect(_ actors: (any ActorNode)?, exporter: ActorExporter?) throws(RPCStatus) {
+        guard let actors else { throw RPCStatus(refusing: "group \(group) holds no actors") }
         if let redirection = actors.redirection { throw RPCStatus(redirection) }
         let inspection = try reading("request") {
             try CodedValue.message(ActorInspection.self, from: call.request, isStrict: true)
         }
         let action = "group \(group): \(inspection.action)"
-        if case .export(let request) = inspection, let exporter = service.exporter {
+        if case .export(let request) = inspection, let exporter {
             return export(request, from: actors, by: exporter, as: action)
         }
         let serve = { @Sendable [caller, loop] (call: ServerCall) in
@@ -32,4 +32,9 @@ extension MachineCall {
         guard isNew || request.after == nil else { return serve(call) }
         service.audit.serve(call, .application, action, serve)
     }
+}
+
+extension ClientMethods {
+    /// The methods that a host serves for a group.
+    static let ofGroups = ofMachines + [inspectActors]
 }

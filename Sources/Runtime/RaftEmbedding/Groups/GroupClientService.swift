@@ -1,6 +1,6 @@
 /// Passes commands and queries to the replicas of a host, and tells callers where the other groups are. Across a
 /// broken link, it relays their calls by ``RelayRules``.
-package final class GroupClientService<Node: ServingNode>: Sendable {
+package final class GroupClientService<Node: HostedNode>: Sendable {
     private let host: GroupHost<Node.Replicated>
     private let replicas: LocalReplicas<Node>
     private let forClients, forHosts: MachineService<Node.Served>
@@ -9,6 +9,7 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
     /// Relays waits for a change, which could otherwise use up the calls that one connection may have in flight.
     private let waits: HostCalls
     private let callers: CallerCheck
+    private let exporter: ActorExporter?
 
     package init(
         _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
@@ -21,13 +22,16 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
         self.calls = calls
         self.waits = waits
         self.callers = callers
+        self.exporter = exporter
         searches = GroupSearches(host)
-        forClients = MachineService(
-            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, exporter: exporter,
-            monitor: monitor)
-        forHosts = MachineService(
-            rules, audit: audit, timers: timers, memoryPressure: host.memoryPressure, monitor: monitor, isForHosts: true
-        )
+        let pressure = host.memoryPressure
+        func service(isForHosts: Bool) -> MachineService<Node.Served> {
+            MachineService(rules, audit: audit, timers: timers, monitor: monitor, isForHosts: isForHosts) {
+                $0.memoryScreen(pressure, on: Node.self)
+            }
+        }
+        forClients = service(isForHosts: false)
+        forHosts = service(isForHosts: true)
     }
 
     /// The methods for clients.
@@ -127,6 +131,7 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
 
     private func serve(_ admitted: GroupCall, on node: Node, loop: any Loop) {
         let call = admitted.call
+        if call.method.id == ClientMethods.inspectActors.id { return inspect(admitted, on: node, loop: loop) }
         guard admitted.isDelivery else {
             return service(for: admitted).serve(call, on: node, group: admitted.request.group, loop: loop)
         }
@@ -134,6 +139,13 @@ package final class GroupClientService<Node: ServingNode>: Sendable {
             return call.fail(RPCStatus(.unimplemented, "a group has no method \(call.method.id) for \(call.principal)"))
         }
         DeliverRequest.serve(call, call.request, to: receiver, on: loop)
+    }
+
+    private func inspect(_ admitted: GroupCall, on node: Node, loop: any Loop) {
+        let own = MachineCall(
+            call: admitted.call, node: node, group: admitted.request.group, service: service(for: admitted), loop: loop)
+        let exporter = admitted.isForHost ? nil : exporter
+        loop.post(Block { own.failing { try own.inspect(node.actorNode, exporter: exporter) } })
     }
 
     private func redirect(_ admitted: GroupCall) {

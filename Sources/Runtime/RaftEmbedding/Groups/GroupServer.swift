@@ -3,7 +3,7 @@ internal import RaftStorage
 /// The assembly of a host: a ``GroupHost``, its safeguards, and its services for clients and other hosts.
 ///
 /// It has no socket, thread or clock of its own. A ``HostPlatform`` supplies those, so the simulator runs it unchanged.
-package final class GroupServer<Node: ServingNode>: Sendable {
+package final class GroupServer<Node: HostedNode>: Sendable {
     package typealias Machine = Node.Replicated
 
     package let host: GroupHost<Machine>

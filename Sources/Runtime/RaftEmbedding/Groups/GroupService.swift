@@ -1,5 +1,5 @@
 /// Implements the methods of Protos/admin.proto for a host of many groups.
-final class GroupService<Node: ServingNode>: Sendable {
+final class GroupService<Node: HostedNode>: Sendable {
     typealias Machine = Node.Replicated
 
     private let host: GroupHost<Machine>

@@ -2,7 +2,7 @@ package import RaftStorage
 
 /// The place where a ``GroupServer`` runs: a real process, or the simulator.
 package protocol HostPlatform<Node>: Sendable {
-    associatedtype Node: ServingNode
+    associatedtype Node: HostedNode
     typealias MakeStandIn =
         @Sendable (any HostNetwork, any Loop, _ agreed: @escaping @Sendable () -> Void) -> DamagedHost
 

@@ -1,7 +1,7 @@
 internal import RaftStorage
 
 /// The replicas of a host beneath ``SharedServices``.
-struct HostStore<Node: ServingNode>: ServedStore {
+struct HostStore<Node: HostedNode>: ServedStore {
     let host: GroupHost<Node.Replicated>
     let replicas: LocalReplicas<Node>
     let memory: MemoryMonitor<Node>?

@@ -1,5 +1,5 @@
 /// Makes the nodes of a host's replicas, and finds them by the names of their groups. Safe to use on any thread.
-package final class LocalReplicas<Node: ServingNode>: ReplicaOwner {
+package final class LocalReplicas<Node: HostedNode>: ReplicaOwner {
     /// Hears of each node once it can be found.
     let onNew = LockedFunction<(name: String, node: Node)>()
     private let nodes = Locked<[String: (node: Node, clientLoop: any Loop)]>([:])

@@ -2,26 +2,14 @@
 // itself, and replicas need not agree on it.
 
 extension MachineCall {
-    struct MemoryCheck {
-        let shortage: MemoryPressure.Shortage
-        /// The admitted ones, decoded.
-        var commands: [Machine.Command] = []
-    }
-
     /// Nil while all hosts of the group have enough memory.
-    var memoryCheck: MemoryCheck? {
-        guard let pressure = service.memoryPressure, pressure.isAnyHostShort else { return nil }
-        return pressure.shortage(among: node.memberIDs).map { MemoryCheck(shortage: $0) }
-    }
-
-    /// Passes on what remains of the batch, or fails the call.
-    func run(_ check: MemoryCheck, on batch: AdmittedBatch, then propose: @escaping @Sendable (AdmittedBatch) -> Void) {
-        let shortage = check.shortage
-        node.findDemands(of: check.commands, in: batch.commands.map(\.session), for: caller, timeout: call.timeout) {
-            [responder, loop] result in
-            switch result {
-            case .failure(let error): responder.fail(RPCStatus(error))
-            case .success(let demands): loop.post(Block { propose(batch.refusing(demands.map(shortage.refusal))) })
+    func memoryScreen<Node: HostedNode>(_ pressure: MemoryPressure, on _: Node.Type) -> CommandScreen<Machine>?
+    where Node.Served == Machine {
+        guard pressure.isAnyHostShort, let node = node as? Node, let shortage = pressure.shortage(among: node.memberIDs)
+        else { return nil }
+        return { [caller, call] commands, sessions, completion in
+            node.findDemands(of: commands, in: sessions, for: caller, timeout: call.timeout) { demands in
+                completion(demands.map { $0.map(shortage.refusal) })
             }
         }
     }

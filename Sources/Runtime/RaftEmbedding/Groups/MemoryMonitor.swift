@@ -2,7 +2,7 @@
 ///
 /// It measures four times a second. While a group refuses messages, it also refuses those of `host.actor`, a repetition
 /// of an applied message still gets its reply, and each batch of messages costs a linearizable read.
-final class MemoryMonitor<Node: ServingNode>: Sendable {
+final class MemoryMonitor<Node: HostedNode>: Sendable {
     private struct State {
         /// Nil where the system does not tell.
         var use: MemoryUse?

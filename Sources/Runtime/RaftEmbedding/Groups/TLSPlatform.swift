@@ -1,7 +1,7 @@
 package import RaftStorage
 
 /// Runs a host with threads, real files and mutual TLS.
-package struct TLSPlatform<Node: ServingNode>: HostPlatform {
+package struct TLSPlatform<Node: HostedNode>: HostPlatform {
     package init() {}
 
     package func open(

@@ -79,7 +79,7 @@ public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    if let application = Machine.self as? any Application.Type { throw application.misuseAsMachine }
+    if let refusal = Machine.refusalAsMachine { throw refusal }
     guard !(Machine.self is WitnessMachine.Type) else {
         throw RaftError(.invalidConfiguration, "a host runs no witnesses; run \(Machine.self) with withRaftNode")
     }
