@@ -1,5 +1,4 @@
 internal import RaftCommandLine
-internal import RaftPlatform
 
 extension ActorClient {
     /// Takes the addresses and the `client` certificate from a context file, as the program `raft` does. Only `ids(of:)`
@@ -11,18 +10,11 @@ extension ActorClient {
     ///   - options: timeouts, sessions and the choice of hosts.
     /// - Throws: `RaftError.Code.invalidConfiguration` if the file or its certificate is missing or wrong.
     public convenience init(context: String? = nil, options: Options = Options()) throws(RaftError) {
-        let cluster: ClusterContext
-        do throws(Failure) { cluster = try .ofService(at: ClusterContext.path(context)) } catch {
-            throw RaftError(.invalidConfiguration, error.message)
-        }
-        @Sendable func tls(_ role: Role) throws(RaftError) -> TLSContext {
-            do throws(Failure) { return try cluster.tls(role).context } catch {
-                throw RaftError(.invalidConfiguration, error.message)
-            }
-        }
+        let cluster = try ClusterContext.ofClient(context)
         try self.init(
-            endpoints: cluster.endpoints, options: options, client: { () throws(RaftError) in try tls(.client) },
-            administrator: { () throws(RaftError) in try tls(.admin) })
+            endpoints: cluster.endpoints, options: options,
+            client: { () throws(RaftError) in try cluster.clientTLS(.client) },
+            administrator: { () throws(RaftError) in try cluster.clientTLS(.admin) })
     }
 }
 
@@ -35,18 +27,4 @@ public func withActorClient<Service: ActorService, Value>(
 ) async throws -> Value {
     let client = try ActorClient<Service>(context: context, options: options)
     return try await withClosing(client, body) { await client.close() }
-}
-
-extension ClusterContext {
-    /// Like `load`, with the advice for a service's own program if there is no file.
-    static func ofService(at path: String) throws(Failure) -> ClusterContext {
-        let candidates: [String] = [path, path + "/context.json"]
-        if candidates.contains(where: { access($0, F_OK) != 0 && errno == ENOENT }) {
-            throw Failure(
-                .usage,
-                "no context file at \(path); run the service's `dev` command in this folder, or set RAFT_CONTEXT to the file of your cluster"
-            )
-        }
-        return try load(path)
-    }
 }

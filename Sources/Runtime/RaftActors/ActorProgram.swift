@@ -1,5 +1,4 @@
 internal import RaftCommandLine
-internal import RaftPlatform
 
 /// A service of actors that is a whole program. Mark it `@main`.
 ///
@@ -56,11 +55,7 @@ extension ActorProgram {
     ///
     /// The container does end if the child exits without a trap, as it does after a hang, or if all its processes are
     /// killed at the memory limit.
-    @concurrent public static func main() async {
-        let arguments = Array(CommandLine.arguments.dropFirst())
-        if getpid() == 1, arguments.first == "serve" { raft_supervise(CommandLine.unsafeArgv) }
-        await main(arguments)
-    }
+    @concurrent public static func main() async { await ProgramCommand<Self>.executeProcess() }
 
     /// Like ``main()``, with other arguments, and always in this process. They do not include the program's name.
     public static func main(_ arguments: [String]) async -> Never { await ProgramCommand<Self>.execute(arguments) }

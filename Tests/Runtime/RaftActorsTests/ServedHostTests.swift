@@ -31,9 +31,9 @@ struct ServedHostTests {
     private func plan(
         _ line: String, _ variables: [String: String] = [:],
         defaults: (inout HostOptions, inout Configuration) -> Void = { _, _ in }
-    ) throws -> ServePlan {
+    ) throws -> HostPlan {
         let flags = try ServeCommand<ServedHost<Empty>>.parse(line.split(separator: " ").map(String.init)).flags
-        return try ServePlan(
+        return try HostPlan(
             SettingValues(flags: flags) { variables[$0] ?? Self.required[$0] }, defaults: defaults, version: 3)
     }
 
@@ -48,7 +48,9 @@ struct ServedHostTests {
     @Test("The log has a level and a format, and no level loses audit records")
     func log() throws {
         let quiet = try plan("--log-format json", ["RAFT_LOG_LEVEL": "ERROR"])
-        #expect(quiet.log.level == .error && quiet.log.format == .json && quiet.process.logsAuditAtEveryLevel)
+        #expect(
+            quiet.serve.log.level == .error && quiet.serve.log.format == .json
+                && quiet.serve.process.logsAuditAtEveryLevel)
         #expect(throws: Failure(.usage, #"--log-format "xml": write one of text, json"#)) {
             try plan("--log-format xml")
         }
@@ -61,17 +63,17 @@ struct ServedHostTests {
             (groups.maximumSessions, groups.applicationVersion) = (7, 9)
         }
         #expect(
-            [plan.host.zone, plan.process.audit, plan.process.health] == [
+            [plan.host.zone, plan.serve.process.audit, plan.serve.process.health] == [
                 "flag", "variable", "program",
             ])
-        #expect(plan.process.node.maximumSessions == 7 && plan.process.node.applicationVersion == 3)
+        #expect(plan.serve.process.node.maximumSessions == 7 && plan.serve.process.node.applicationVersion == 3)
     }
 
     @Test("Each variable changes the plan, and its flag does the same")
     func flags() throws {
         func text(_ variables: [String: String]) throws -> String {
             let values = SettingValues(flags: ["--members": "1=a:1"]) { variables[$0] ?? Self.required[$0] }
-            return "\(try ServePlan(values, defaults: { _, _ in }, version: 3))"
+            return "\(try HostPlan(values, defaults: { _, _ in }, version: 3))"
         }
         // Several at once, because parsing is slow in a debug build. Their values differ, so a mix-up shows.
         for flags in [
@@ -131,7 +133,7 @@ struct ServedHostTests {
     @Test("A later start needs only the host's own address, unless it accepts only listed hosts")
     func withoutList() throws {
         let later = try plan("--advertise a:1", ["RAFT_MEMBERS": ""])
-        #expect(later.process.hosts == [1: "a:1"] && later.host.recallsHosts)
+        #expect(later.serve.process.hosts == [1: "a:1"] && later.host.recallsHosts)
         #expect(try !plan("--advertise a:1").host.recallsHosts)
         for line in ["", "--advertise a:1 --bootstrap", "--advertise a:1 --only-listed-hosts"] {
             let failure = #expect(throws: Failure.self) { try plan(line, ["RAFT_MEMBERS": ""]) }
@@ -149,7 +151,7 @@ struct ServedHostTests {
         let plan = try plan("\(line) \(more)")
         let error = await #expect(throws: RaftError.self) {
             try await withActorHost(
-                Empty.self, plan.process, plan.host, on: TLSPlatform(), logger: Logger(label: "test")
+                Empty.self, plan.serve.process, plan.host, on: TLSPlatform(), logger: Logger(label: "test")
             ) { _ in }
         }
         #expect(error?.message.contains(text) == true, "\(error?.message ?? "")")

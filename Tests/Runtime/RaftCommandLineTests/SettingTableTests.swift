@@ -337,7 +337,7 @@ struct SettingTableTests {
         #expect(failure == Failure(.usage, "RAFT_JOIN=maybe: write 1 or 0"))
     }
 
-    @Test("No flag has two meanings for one kind of process", arguments: [NodeStart.Starter.server, .host])
+    @Test("No flag has two meanings for one kind of process", arguments: [NodeStart.Starter.server, .program, .host])
     func unique(kind: NodeStart.Starter) {
         let settings = SettingTable.settings(of: kind)
         #expect(Set(settings.map(\.flag)).count == settings.count)
@@ -355,7 +355,7 @@ struct SettingTableTests {
                 "\n## \(section.title)\n\n| flag and variable | for | range | default | meaning |\n|---|---|---|---|---|\n"
             for setting in section.settings {
                 let kind: NodeStart.Starter = setting.scope == .host ? .host : .server
-                if setting.scope == .both {
+                if setting.scope == .all {
                     #expect(setting.shownDefault(for: .host) == setting.shownDefault(for: .server))
                 }
                 let cells = [

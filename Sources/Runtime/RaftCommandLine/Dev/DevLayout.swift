@@ -144,14 +144,14 @@ package struct DevLayout {
         return (0..<count).map { UInt16(basePort + $0) }
     }
 
-    /// Records the kinds of a service's actors, and refuses the directory of a program that has none of them.
+    /// Records a program's state machine or its kinds of actors, and refuses the directory of a program that has none of them.
     package func reserve(forKinds kinds: [String]) throws(Failure) {
         let path = directory + "/actors"
         let earlier = ((try? String(contentsOfFile: path, encoding: .utf8)) ?? "").split(separator: "\n").map(
             String.init)
         guard !FileManager.default.fileExists(atPath: data(1)) || earlier.contains(where: kinds.contains) else {
             let owner =
-                earlier.isEmpty ? "`raft dev`" : "a service with other actors (\(earlier.joined(separator: ", ")))"
+                earlier.isEmpty ? "`raft dev`" : "another program (\(earlier.joined(separator: ", ")))"
             throw Failure(
                 .refused, "\(directory) has the data of \(owner); run this program in another folder, or set --data")
         }

@@ -1,33 +1,43 @@
-internal import RaftCommandLine
+package import ArgumentParser
 
-struct DevCommand<Program: ActorProgram>: AsyncParsableCommand {
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(
+/// The `dev` command of a program.
+package struct DevCommand<Cluster: ProgramCluster>: AsyncParsableCommand {
+    package static var configuration: CommandConfiguration {
+        let noun = Cluster.noun
+        let paragraphs = [
+            """
+            Creates certificates, and starts each \(noun) as a separate `serve` process. You may kill one: it is restarted \
+            after a second. The \(noun)s log and print to DIR/node-N.log. Clients and `raft` find the cluster with \
+            DIR/context.json. Ctrl-C stops the cluster; the same command starts it again with its data.
+            """,
+            Cluster.help,
+            "Of the variables of `serve`, the \(noun)s use only \(Cluster.inherited.joined(separator: ", ")).",
+        ]
+        return CommandConfiguration(
             commandName: "dev", abstract: "Run a cluster on this machine for development and tests.",
-            discussion: """
-                Creates certificates, and starts each host as a separate `serve` process. You may kill one: it is restarted \
-                after a second. The hosts log and print to DIR/node-N.log. Clients and `raft` find the cluster with \
-                DIR/context.json. Ctrl-C stops the cluster; the same command starts it again with its data.
-
-                The hosts are compared after each message. One that is not deterministic is named here, with its actor and field.
-
-                Of the variables of `serve`, the hosts use only \(DevHosts.inherited.joined(separator: ", ")).
-                """)
+            discussion: paragraphs.compactMap { $0 }.joined(separator: "\n\n"))
     }
 
-    @Option(help: "The number of hosts, 1 to 9. Default: 3, or the number in an existing directory.") var nodes: Int?
+    @Option(help: "The number of processes, 1 to 9. Default: 3, or the number in an existing directory.")
+    var nodes: Int?
     @Option(help: ArgumentHelp("The directory for certificates, data and logs.", valueName: "dir"))
     var data = "./raft-dev"
-    @Option(help: "The port of the first host; the others use the next ports. 0 chooses free ports at the first start.")
+    @Option(
+        help:
+            "The port of the first process; the others use the next ports. 0 chooses free ports at the first start."
+    )
     var basePort = 0
-    @Flag(name: .customLong("no-restart"), help: "Do not restart a host that has ended.") var noRestart = false
+    @Flag(name: .customLong("no-restart"), help: "Do not restart a process that has ended.")
+    var noRestart = false
 
-    func validate() throws { try DevLayout.validate(nodes: nodes, basePort: basePort) }
+    package init() {}
 
-    func run() async throws {
-        try Program.validate()
+    package func validate() throws { try DevLayout.validate(nodes: nodes, basePort: basePort) }
+
+    package func run() async throws {
+        let kinds = try Cluster.kinds()
         let layout = try DevLayout.open(data, count: nodes, basePort: basePort)
-        try layout.reserve(forKinds: Program.actors.map { $0.kind })
-        try await DevSupervisor(DevHosts(layout: layout, groupCount: Program.groupCount), restarts: !noRestart).run()
+        try layout.reserve(forKinds: kinds)
+        try await DevSupervisor(Cluster(layout: layout), restarts: !noRestart).run()
     }
 }

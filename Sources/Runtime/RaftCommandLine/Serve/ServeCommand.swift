@@ -1,19 +1,41 @@
 package import ArgumentParser
 package import RaftStorage
 
-/// What a ``ServeCommand`` runs.
-package protocol ServedProcess: Sendable {
+/// A choice of flags from ``SettingTable``.
+package protocol FlagChoice: Sendable {
     static var kind: NodeStart.Starter { get }
+    /// Those that this kind of process has elsewhere, but that would do nothing here.
+    static var omittedFlags: Set<String> { get }
+}
+
+extension FlagChoice {
+    package static var omittedFlags: Set<String> { [] }
+}
+
+/// What a ``ServeCommand`` runs.
+package protocol ServedProcess: FlagChoice {
     static var configuration: CommandConfiguration { get }
     static func run(_ values: SettingValues) async throws
 }
 
 /// A `serve` command, with the flags of ``SettingTable``.
-///
-/// ArgumentParser finds options by reflection and reads them by decoding. This type does both from the table.
-package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand, CustomReflectable {
+package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand {
     package static var configuration: CommandConfiguration { Process.configuration }
 
+    @OptionGroup private var table: TableFlags<Process>
+
+    /// See ``SettingValues/flags``.
+    package var flags: [String: String] { table.flags }
+
+    package init() {}
+
+    package func run() async throws { try await Process.run(SettingValues(flags: flags)) }
+}
+
+/// The flags of ``SettingTable``, under the titles of its sections.
+///
+/// ArgumentParser finds options by reflection and reads them by decoding. This type does both from the table.
+package struct TableFlags<Process: FlagChoice>: ParsableArguments, CustomReflectable, Sendable {
     /// See ``SettingValues/flags``.
     package private(set) var flags: [String: String] = [:]
 
@@ -36,12 +58,12 @@ package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand, Custo
         }
         return Mirror(self, children: SettingTable.sections.map { group($0) })
     }
-
-    package func run() async throws { try await Process.run(SettingValues(flags: flags)) }
 }
 
-private struct SectionFlags<Section: SettingSection, Process: ServedProcess>: ParsableArguments, CustomReflectable {
-    private static var settings: [Setting] { Section.settings.filter { $0.scope.contains(Process.kind) } }
+private struct SectionFlags<Section: SettingSection, Process: FlagChoice>: ParsableArguments, CustomReflectable {
+    private static var settings: [Setting] {
+        Section.settings.filter { $0.scope.contains(Process.kind) && !Process.omittedFlags.contains($0.flag) }
+    }
 
     private(set) var flags: [String: String] = [:]
 

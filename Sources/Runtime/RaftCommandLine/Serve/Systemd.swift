@@ -1,7 +1,13 @@
+package import Logging
 internal import RaftPlatform
 
 /// Talks to the service manager.
 package enum Systemd {
+    /// Like ``reportStart(to:)``. The node runs without systemd too, so a failure is only a warning.
+    package static func reportStart(logger: Logger) {
+        do { try reportStart() } catch { logger.warning("\(error.message)") }
+    }
+
     /// Reports that the node has started (sd_notify). Only then does the unit remove the settings of the first start.
     package static func reportStart(to path: String? = Console.environment("NOTIFY_SOCKET")) throws(Failure) {
         guard let path, !path.isEmpty else { return }

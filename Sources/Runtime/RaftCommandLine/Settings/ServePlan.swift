@@ -1,5 +1,4 @@
 internal import Raft
-package import RaftGroups
 package import RaftHosting
 package import RaftStorage
 internal import RaftTransport
@@ -7,8 +6,8 @@ internal import RaftTransport
 /// What a `serve` command runs: the defaults, and over them the variables and flags of ``SettingTable``.
 package struct ServePlan: Sendable {
     package var process: ProcessSettings
-    /// Has no effect on a key-value server.
-    package var host = HostConfiguration()
+    /// Has no effect on a single node.
+    package var host = HostFlags()
     package internal(set) var stopsAtEndOfInput = false
     package internal(set) var log = LogSettings()
 
@@ -20,6 +19,7 @@ package struct ServePlan: Sendable {
 
     init(_ kind: NodeStart.Starter) {
         process = ProcessSettings(kind, kind == .host ? Configuration(onHost: 1, cluster: "") : Configuration(id: 1))
+        process.usesFlags = true
     }
 
     /// Checks everything that can be checked without reading a file.

@@ -6,9 +6,21 @@ package import RaftStorage
 package struct Setting: Sendable {
     /// Where a setting applies.
     package enum Scope: Sendable {
-        case server, host, both
+        /// Only the key-value server.
+        case server
+        /// A single node: the server's, or that of a program's state machine.
+        case node
+        case host
+        case all
 
-        func contains(_ kind: NodeStart.Starter) -> Bool { self == .both || (self == .host) == (kind == .host) }
+        func contains(_ kind: NodeStart.Starter) -> Bool {
+            switch self {
+            case .server: kind == .server
+            case .node: kind != .host
+            case .host: kind == .host
+            case .all: true
+            }
+        }
     }
 
     package let flag: String

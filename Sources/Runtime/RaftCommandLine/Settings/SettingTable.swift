@@ -1,6 +1,5 @@
 internal import Logging
 internal import Raft
-internal import RaftGroups
 internal import RaftHosting
 package import RaftStorage
 internal import RaftTransport
@@ -11,7 +10,7 @@ package protocol SettingSection: Sendable {
     static var settings: [Setting] { get }
 }
 
-/// Every setting of `raft serve`, and of `serve` in an `ActorProgram`. They are applied in this order.
+/// Every setting of `raft serve`, and of `serve` in a `NodeProgram` or `ActorProgram`. They are applied in this order.
 ///
 /// A new setting is a row here, and the field that it sets. The help and docs/reference/settings.md are made from the rows.
 package enum SettingTable {
@@ -34,7 +33,7 @@ package enum SettingTable {
         static let title = "Identity"
         static let settings = [
             Setting(
-                "--id", .both,
+                "--id", .all,
                 .text("n", range: "1 or more") { plan, given in
                     guard let id = UInt64(given.text), id > 0 else {
                         throw given.refusal("a node id is a whole number above 0")
@@ -43,35 +42,35 @@ package enum SettingTable {
                 }, isRequired: true,
                 "This node's id, above 0."),
             Setting(
-                "--cluster", .both, .text("name") { $0.process.node.cluster = $1.text }, isRequired: true,
+                "--cluster", .all, .text("name") { $0.process.node.cluster = $1.text }, isRequired: true,
                 "The cluster's name, as in the certificates."),
             Setting(
-                "--listen", .both, .address { $0.process.listen = $1 }, isRequired: true,
+                "--listen", .all, .address { $0.process.listen = $1 }, isRequired: true,
                 "The address to listen on."),
             Setting(
-                "--advertise", .both,
+                "--advertise", .all,
                 .text("host:port") {
                     try MembersArgument.checkMemberAddress($1.text, $1.flag)
                     $0.advertise = $1.text
                 }, default: "its entry in --members",
                 "The address at which other nodes reach this one. A host needs it unless it has --members."),
             Setting(
-                "--data", .both, .text("dir") { $0.process.directory = $1.text }, isRequired: true,
+                "--data", .all, .text("dir") { $0.process.directory = $1.text }, isRequired: true,
                 "The node's data directory."),
             Setting(
-                "--zone", .both,
+                "--zone", .all,
                 .text("name") {
                     let zone = try $1.zone($1.text)
                     ($0.process.node.zone, $0.host.zone) = (zone, zone)
                 },
-                "The data center, rack or cloud zone of this node, such as paris. A key-value cluster records the first one; later, change it with `raft member zone`."
+                "The data center, rack or cloud zone of this node, such as paris. A cluster without actors records the first one; later, change it with `raft member zone`."
             ),
             Setting(
-                "--witness", .server, .on { $0.process.node.environment.isWitness = true },
+                "--witness", .node, .on { $0.process.node.environment.isWitness = true },
                 "Run as a witness: a voter that keeps no data and never leads. With members in two data centers and a witness in a third place, either data center can fail. Always start it so."
             ),
             Setting(
-                "--rejoin", .server, .on { $0.process.rejoins = true },
+                "--rejoin", .node, .on { $0.process.rejoins = true },
                 "After damage that the node cannot repair, set its data aside and return to the cluster in its former role. That needs a majority without this node."
             ),
             Setting(
@@ -79,11 +78,11 @@ package enum SettingTable {
                 "If the data directory is too damaged to open, set it aside and get all replicas again. That needs a majority of every group without this host."
             ),
             Setting(
-                "--max-rejoins", .both, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
+                "--max-rejoins", .all, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
                 "Stop instead of rejoining more often than this. A node counts the last day, and a host the old data that it still keeps."
             ),
             Setting(
-                "--stop-on-eof", .both, .on { $0.stopsAtEndOfInput = true },
+                "--stop-on-eof", .all, .on { $0.stopsAtEndOfInput = true },
                 "Stop when standard input is closed, so that the node ends with the program that started it."),
         ]
     }
@@ -92,7 +91,7 @@ package enum SettingTable {
         static let title = "First start"
         static let settings = [
             Setting(
-                "--members", .server, members,
+                "--members", .node, members,
                 "The initial members, the same list on each: 1=host:port,2=host:port,… On a later start, only if all members have new addresses: the new list."
             ),
             Setting(
@@ -100,21 +99,21 @@ package enum SettingTable {
                 "This host and others: 1=host:port,2=host:port,… With --bootstrap, the same list on each. A later start without it remembers the hosts; with it, those that were listed before and are missing count as retired."
             ),
             Setting(
-                "--bootstrap", .server, .on { try $0.begin(.bootstrap) },
+                "--bootstrap", .node, .on { try $0.begin(.bootstrap) },
                 "Create the cluster with --members. Only for the very first start of an initial member. Never leave RAFT_BOOTSTRAP in a unit file: a member that lost its disk would start as a new one, and acknowledged writes could be lost."
             ),
             Setting(
                 "--bootstrap", .host, .on { try $0.begin(.bootstrap) },
                 "Create a new service with --members. Only for the first start of its first hosts."),
             Setting(
-                "--join", .server, .on { try $0.begin(.join) },
+                "--join", .node, .on { try $0.begin(.join) },
                 "Join an existing cluster. Only for the very first start of a member added later: it waits for `raft member add`, becomes a learner, and gets a vote with `raft member promote`."
             ),
             Setting(
                 "--join", .host, .on { try $0.begin(.join) },
                 "Start with an empty directory: after the loss of a disk, or with --members as an added host."),
             Setting(
-                "--join-drill", .both, .on { $0.process.node.joinsDrill = true },
+                "--join-drill", .all, .on { $0.process.node.joinsDrill = true },
                 "With an empty directory, join a drill, and no other cluster. Never set it in production."),
             Setting(
                 "--only-listed-hosts", .host, .on { $0.process.acceptsUnlistedHosts = false },
@@ -127,20 +126,20 @@ package enum SettingTable {
         static let title = "Certificates"
         static let settings = [
             Setting(
-                "--cert", .both, .text("file") { $0.process.tls.certificate = $1.text }, isRequired: true,
+                "--cert", .all, .text("file") { $0.process.tls.certificate = $1.text }, isRequired: true,
                 "The node's certificate, of role peer."),
             Setting(
-                "--key", .both, .text("file") { $0.process.tls.key = $1.text }, isRequired: true,
+                "--key", .all, .text("file") { $0.process.tls.key = $1.text }, isRequired: true,
                 "The certificate's key, readable by the owner alone; if root owns it, its group may read it too."),
             Setting(
-                "--ca", .both, .text("file") { $0.process.tls.ca = $1.text }, isRequired: true,
+                "--ca", .all, .text("file") { $0.process.tls.ca = $1.text }, isRequired: true,
                 "The authority that signs the cluster's certificates."),
             Setting(
-                "--crl", .both, .file(\.process.tls.crl),
+                "--crl", .all, .file(\.process.tls.crl),
                 default: "only the lists in --ca, and those that the cluster has",
                 "The authorities' revocation lists, PEM or DER."),
             Setting(
-                "--crl-policy", .both,
+                "--crl-policy", .all,
                 .text("policy", range: "fail-closed, fail-open") { plan, given in
                     guard let policy = RevocationPolicy(rawValue: given.text) else {
                         throw given.refusal("write fail-closed or fail-open")
@@ -150,7 +149,7 @@ package enum SettingTable {
                 "What to do with certificates whose authority has no current revocation list: fail-closed (refuse them) or fail-open (accept them)."
             ),
             Setting(
-                "--tls-min", .both,
+                "--tls-min", .all,
                 .text("version", range: "1.2, 1.3") { plan, given in
                     guard ["1.2", "1.3"].contains(given.text) else { throw given.refusal("write 1.3 or 1.2") }
                     plan.process.tls.acceptsTLS12 = given.text == "1.2"
@@ -158,7 +157,7 @@ package enum SettingTable {
                 "The oldest TLS version accepted from clients and administrators: 1.3, or 1.2 with ECDHE and AEAD suites. Members always use 1.3."
             ),
             Setting(
-                "--identities", .both,
+                "--identities", .all,
                 .text("file") { $0.process.tls.identities = IdentityFile($1.text, cluster: $0.process.node.cluster) },
                 default: "only certificates with a raft:// URI are accepted, from any authority",
                 "Rules that give a role and a name to SPIFFE ids, common names and DNS names, one in each line: cn=NAME authority=NAME role=client name=app. Also the roles that each authority may issue: authority-file=FILE issues=client."
@@ -170,7 +169,7 @@ package enum SettingTable {
         static let title = "A separate listener for members"
         static let settings = [
             Setting(
-                "--peer-listen", .both,
+                "--peer-listen", .all,
                 .text("host:port") {
                     try MembersArgument.checkAddress($1.text, $1.flag)
                     $0.peers.listen = $1.text
@@ -178,19 +177,19 @@ package enum SettingTable {
                 "Accept members here instead of at --listen. The address of each member then has two parts, for clients and for members: a.example:7001+a.example:7002."
             ),
             Setting(
-                "--peer-cert", .both, .file(\.peers.certificate), needs: ["--peer-listen"], default: "--cert",
+                "--peer-cert", .all, .file(\.peers.certificate), needs: ["--peer-listen"], default: "--cert",
                 "The node's certificate among members."),
             Setting(
-                "--peer-key", .both, .file(\.peers.key), needs: ["--peer-listen"],
+                "--peer-key", .all, .file(\.peers.key), needs: ["--peer-listen"],
                 "The key of --peer-cert."),
             Setting(
-                "--peer-ca", .both, .file(\.peers.ca), needs: ["--peer-listen"], default: "--ca",
+                "--peer-ca", .all, .file(\.peers.ca), needs: ["--peer-listen"], default: "--ca",
                 "The authorities of members."),
             Setting(
-                "--peer-crl", .both, .file(\.peers.crl), needs: ["--peer-listen"], default: "--crl",
+                "--peer-crl", .all, .file(\.peers.crl), needs: ["--peer-listen"], default: "--crl",
                 "Their revocation lists."),
             Setting(
-                "--peers-on-both", .both, .on { $0.peers.acceptsMembersOnBoth = true }, needs: ["--peer-listen"],
+                "--peers-on-both", .all, .on { $0.peers.acceptsMembersOnBoth = true }, needs: ["--peer-listen"],
                 "Accept members at --listen, too, while a running cluster moves to --peer-listen or back."),
         ]
     }
@@ -199,7 +198,7 @@ package enum SettingTable {
         static let title = "Timers"
         static let settings = [
             Setting(
-                "--election-timeout", .server, electionTimeout,
+                "--election-timeout", .node, electionTimeout,
                 default: "the leader derives it from the round trips and pauses of the members",
                 "Start an election after hearing no leader for this long, such as 1500ms; the node waits a random time between this and twice this. It wins over the timers that the cluster has recorded."
             ),
@@ -209,12 +208,12 @@ package enum SettingTable {
                 "Start an election after hearing no leader for this long, or up to twice as long. Give every host the same."
             ),
             Setting(
-                "--min-election-timeout", .server,
+                "--min-election-timeout", .node,
                 .time(.milliseconds(20) ... .seconds(600)) { try $0.boundTimers(from: $1) }, default: "400ms",
                 "The shortest election timeout that the leader may derive from round trips and pauses. Once the cluster has recorded timers, this node never waits less, whatever they are. Raise it if nodes often stall for longer."
             ),
             Setting(
-                "--heartbeat", .server, .time(.upToADay) { $0.fixTimers(heartbeat: $1) },
+                "--heartbeat", .node, .time(.upToADay) { $0.fixTimers(heartbeat: $1) },
                 default: "derived, like the election timeout; 100ms if that is given",
                 "The interval between a leader's heartbeats; less than half the election timeout. Giving it also fixes the election timeout, at 1s unless that is given."
             ),
@@ -222,7 +221,7 @@ package enum SettingTable {
                 "--heartbeat", .host, .time(\.process.node.heartbeatInterval, .upToADay),
                 "The interval between heartbeats. Give every host the same."),
             Setting(
-                "--clock-drift", .both, .integer(\.process.node.maximumClockDrift, 0...500_000, unit: " millionths"),
+                "--clock-drift", .all, .integer(\.process.node.maximumClockDrift, 0...500_000, unit: " millionths"),
                 "The assumed maximum clock drift, in parts per million. The expiry of leases relies on it, and so do lease reads and reads of a bounded age."
             ),
         ]
@@ -232,18 +231,18 @@ package enum SettingTable {
         static let title = "Leaders and placement"
         static let settings = [
             Setting(
-                "--hold-cluster-version", .both, .on { $0.process.node.raisesClusterVersion = false },
+                "--hold-cluster-version", .all, .on { $0.process.node.raisesClusterVersion = false },
                 "Keep the version of the cluster while this node leads, so that an upgrade can be taken back. `raft cluster version` shows and raises it."
             ),
             Setting(
-                "--promote-learners", .server, .on { $0.process.node.promotesLearners = true },
+                "--promote-learners", .node, .on { $0.process.node.promotesLearners = true },
                 "While this node leads, promote newly added learners automatically once they have caught up and are steady, unless `raft member add` says otherwise."
             ),
             Setting(
-                "--steady-after", .server, .time(\.process.node.steadyInterval),
+                "--steady-after", .node, .time(\.process.node.steadyInterval),
                 "How long a member must answer and keep up before it counts as steady."),
             Setting(
-                "--preference-interval", .server, .time(\.process.node.preferenceInterval),
+                "--preference-interval", .node, .time(\.process.node.preferenceInterval),
                 "The minimum time between two automatic transfers of leadership to a preferred or nearer member."),
             Setting(
                 "--follow-writes", .server,
@@ -274,7 +273,7 @@ package enum SettingTable {
                 }, default: "10m",
                 "How long a host may be silent before others take its replicas, or never."),
             Setting(
-                "--no-compression", .both, .on { $0.process.node.compressesForDistantMembers = false },
+                "--no-compression", .all, .on { $0.process.node.compressesForDistantMembers = false },
                 "Never compress what is sent to distant members. Compressed sizes could tell somebody who can write to the cluster and watch the network a little about the values of others."
             ),
         ]
@@ -284,38 +283,38 @@ package enum SettingTable {
         static let title = "Backups and storage"
         static let settings = [
             Setting(
-                "--backup", .both, .text("dir") { $0.backup.directory = $1.text }, default: "no regular backups",
+                "--backup", .all, .text("dir") { $0.backup.directory = $1.text }, default: "no regular backups",
                 "Make regular backups in this folder. Of the members with this option, one at a time makes the next backup of the cluster."
             ),
             Setting(
-                "--every", .both, .time(\.backup.interval, .seconds(1) ... .seconds(366 * 86_400)), needs: ["--backup"],
+                "--every", .all, .time(\.backup.interval, .seconds(1) ... .seconds(366 * 86_400)), needs: ["--backup"],
                 "The time between two regular backups of the cluster, such as 30m."),
             Setting(
-                "--keep", .both, .integer(\.backup.maximumCount, 1...100_000), needs: ["--backup"],
+                "--keep", .all, .integer(\.backup.maximumCount, 1...100_000), needs: ["--backup"],
                 "How many regular backups to keep in the folder."),
             Setting(
-                "--backup-encrypt", .both, .command(\.backup.encrypt), needs: ["--backup"],
+                "--backup-encrypt", .all, .command(\.backup.encrypt), needs: ["--backup"],
                 "Pipe each backup through this command, such as 'age -R backup.pub'. If it fails, no backup is made. No command runs in a shell."
             ),
             Setting(
-                "--backup-upload", .both, .command(\.backup.upload), needs: ["--backup"],
+                "--backup-upload", .all, .command(\.backup.upload), needs: ["--backup"],
                 "Copy each encrypted backup to another site, such as 'rclone copyto {file} offsite:backups/{name}'."),
             Setting(
-                "--backup-fetch", .both, .command(\.backup.fetch), needs: ["--backup"],
+                "--backup-fetch", .all, .command(\.backup.fetch), needs: ["--backup"],
                 "Print an uploaded backup, such as 'rclone cat offsite:backups/{name}'. A backup counts only if the bytes match."
             ),
             Setting(
-                "--snapshot-rate", .both,
+                "--snapshot-rate", .all,
                 .integer((64 << 10)...(1 << 40), unit: " bytes a second") {
                     ($0.process.node.maximumSnapshotBytesPerSecond, $0.host.maximumSnapshotBytesPerSecond) = ($1, $1)
                 }, default: "no limit",
                 "The maximum rate of snapshots, in bytes per second: to each member for a node, in all for a host."),
             Setting(
-                "--max-snapshot-bytes", .both,
+                "--max-snapshot-bytes", .all,
                 .integer(\.process.node.maximumSnapshotBytes, 1...Int.max, unit: " bytes"),
                 "The largest snapshot accepted from a leader, in bytes."),
             Setting(
-                "--scrub-interval", .both, .time(\.process.node.scrubInterval, .from(.milliseconds(100))),
+                "--scrub-interval", .all, .time(\.process.node.scrubInterval, .from(.milliseconds(100))),
                 "The time in which log and snapshots are reread once, to replace damaged files."),
             Setting(
                 "--history-revisions", .server, .integer(\.process.keyValue.historyRevisions, 1...(1 << 40)),
@@ -358,26 +357,26 @@ package enum SettingTable {
                 "--drill-effects", .host, .on { $0.process.node.performsEffectsInDrill = true },
                 "Run effects in a drill, too. Without this they wait there."),
             Setting(
-                "--max-connections", .both, .integer(\.maximumConnections, 16...65_536),
+                "--max-connections", .all, .integer(\.maximumConnections, 16...65_536),
                 "The maximum number of connections; a part of them is reserved for members."),
             Setting(
-                "--max-connections-per-address", .both,
+                "--max-connections-per-address", .all,
                 .integer(\.process.limits.maximumConnectionsPerAddress, 1...65_536),
                 "The maximum number of client connections from one address."),
             Setting(
-                "--max-failed-handshakes", .both,
+                "--max-failed-handshakes", .all,
                 .integer(\.process.limits.maximumFailedHandshakesPerAddress, 1...65_536),
                 "Refuse an address while this many of its TLS handshakes fail per second."),
             // Members use the same limit, and forward the calls of many clients on one connection.
             Setting(
-                "--max-calls-per-connection", .both, .integer(\.process.limits.maximumCallsInFlight, 128...65_536),
+                "--max-calls-per-connection", .all, .integer(\.process.limits.maximumCallsInFlight, 128...65_536),
                 "The maximum number of open calls and streams on one connection."),
             Setting(
-                "--max-calls-per-identity", .both,
+                "--max-calls-per-identity", .all,
                 .integer(\.process.limits.maximumCallsInFlightPerCaller, 1...(1 << 24)),
                 "The maximum number of open calls and streams of all clients with the same identity."),
             Setting(
-                "--max-memory", .both, .size(minimumMiB: 16) { $0.process.limits.maximumMemoryBytes = $1 },
+                "--max-memory", .all, .size(minimumMiB: 16) { $0.process.limits.maximumMemoryBytes = $1 },
                 default: "512MiB, or a quarter of the container's limit if that is less",
                 "The memory for clients' requests and answers, such as 256MiB or 2GiB. Above it, large requests and reads wait."
             ),
@@ -386,11 +385,11 @@ package enum SettingTable {
                 default: "that of the container or the machine",
                 "The memory of the whole process. Near it, messages that would create actors or keys are refused."),
             Setting(
-                "--stall-timeout", .both, .time(\.process.limits.stallTimeout, .upToADay),
+                "--stall-timeout", .all, .time(\.process.limits.stallTimeout, .upToADay),
                 "How long a client that holds much memory may read nothing before its calls are ended."),
             // Above two intervals between pings, so that the answer to one has time to arrive.
             Setting(
-                "--pause-timeout", .both,
+                "--pause-timeout", .all,
                 .time(
                     \.process.limits.pauseTimeout,
                     (TransportLimits().keepaliveInterval * 2 + .milliseconds(1)) ... .seconds(86_400)),
@@ -402,17 +401,17 @@ package enum SettingTable {
         static let title = "Monitoring"
         static let settings = [
             Setting(
-                "--log-level", .both,
+                "--log-level", .all,
                 .choice("level", of: Logger.Level.self) { plan, level in
                     plan.log.level = level
                     plan.process.logsAuditAtEveryLevel = true
                 }, default: "info",
                 "The lowest level that is logged, such as debug or warning. Audit records are always logged."),
             Setting(
-                "--log-format", .both, .choice("format", of: LogSettings.Format.self) { $0.log.format = $1 },
+                "--log-format", .all, .choice("format", of: LogSettings.Format.self) { $0.log.format = $1 },
                 default: "text", "Write each line of the log as text, or as json."),
             Setting(
-                "--metrics", .both, .address { $0.process.metrics = $1 }, default: "no metrics",
+                "--metrics", .all, .address { $0.process.metrics = $1 }, default: "no metrics",
                 "Serve metrics at https://HOST:PORT/metrics, for certificates of role metrics, observer or admin."),
             Setting(
                 "--trace", .server, .file(\.process.keyValue.traces),
@@ -420,10 +419,10 @@ package enum SettingTable {
                 "Write the spans of traced calls to this file, as JSON lines of OpenTelemetry, and trace one call a second in any case."
             ),
             Setting(
-                "--audit", .both, .file(\.process.audit), default: "in the log",
+                "--audit", .all, .file(\.process.audit), default: "in the log",
                 "Record administrative actions and refusals in this file, as JSON lines."),
             Setting(
-                "--health", .both, .file(\.process.health), default: "no answers",
+                "--health", .all, .file(\.process.health), default: "no answers",
                 "Answer `raft health` on this machine at this Unix socket, which needs no certificate."),
         ]
     }

@@ -25,11 +25,14 @@ package struct SettingValues {
     /// Returns a warning for each environment variable with our prefix that is no setting, and so has no effect.
     ///
     /// It is no error: a setting of another release has to be ignored, and Kubernetes sets variables such as `RAFT_PORT`.
+    ///
+    /// - Parameter program: nil if it has no `serve` command.
     package static func misspelled(
-        _ variables: some Sequence<String>, for kind: NodeStart.Starter, program: String = "raft"
+        _ variables: some Sequence<String>, for kind: NodeStart.Starter, program: String? = "raft"
     ) -> [String] {
         let prefix = "RAFT_"
         let known = SettingTable.settings(of: kind).map { String($0.variable.dropFirst(prefix.count)) }.sorted()
+        let list = program.map { "`\($0) serve --help` lists them" } ?? "docs/reference/settings.md lists them"
         let ofClients = ["RAFT_CONTEXT", "RAFT_CODED_JSON"]
         return variables.filter { $0.hasPrefix(prefix) && !ofClients.contains($0) }.sorted().compactMap { variable in
             let name = String(variable.dropFirst(prefix.count))
@@ -37,7 +40,7 @@ package struct SettingValues {
             let isOfKubernetes = words.contains("PORT") || words.suffix(2) == ["SERVICE", "HOST"]
             guard !known.contains(name), !isOfKubernetes else { return nil }
             let advice = SimilarName.closest(to: name, known).map { "did you mean \(prefix)\($0)?" }
-            return "\(variable) is not a setting and has no effect; \(advice ?? "`\(program) serve --help` lists them")"
+            return "\(variable) is not a setting and has no effect; \(advice ?? list)"
         }
     }
 }

@@ -121,7 +121,7 @@ enum ServedNode: ServedProcess {
         if let endpoint = settings.metrics, let port = service.metricsPort {
             logger.notice("metrics at https://\(Self.place(endpoint, port))/metrics")
         }
-        do throws(Failure) { try Systemd.reportStart() } catch { logger.warning("\(error.message)") }
+        Systemd.reportStart(logger: logger)
         return service
     }
 

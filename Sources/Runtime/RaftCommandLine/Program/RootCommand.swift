@@ -1,0 +1,64 @@
+package import ArgumentParser
+internal import Raft
+internal import RaftPlatform
+internal import RaftRouting
+
+/// The root of the commands of a `NodeProgram` or an `ActorProgram`.
+package protocol RootCommand: AsyncParsableCommand {}
+
+extension RootCommand {
+    /// Our commands and then the program's own, which replace those of the same name.
+    package static func subcommands(_ usual: [any ParsableCommand.Type], own: [any ParsableCommand.Type])
+        -> [any ParsableCommand.Type]
+    {
+        let names = own.flatMap { [$0._commandName] + $0.configuration.aliases }
+        return usual.filter { !names.contains($0._commandName) } + own
+    }
+
+    /// Runs the command that the process's arguments name. Process 1 of a container runs `serve` in a child.
+    package static func executeProcess() async -> Never {
+        let arguments = Array(CommandLine.arguments.dropFirst())
+        if getpid() == 1, arguments.first == "serve" { raft_supervise(CommandLine.unsafeArgv) }
+        await execute(arguments)
+    }
+
+    /// Runs a command, and exits with one of the codes of `raft`.
+    package static func execute(_ arguments: [String]) async -> Never {
+        Console.holdStandardStreams()
+        // Otherwise `print` would reach a log file late, and not at all after a kill.
+        raft_buffer_by_line()
+        do {
+            try ByteText.checkEncoding(of: arguments)
+            var command = try parseAsRoot(arguments)
+            if var asynchronous = command as? any AsyncParsableCommand {
+                try await asynchronous.run()
+            } else {
+                try command.run()
+            }
+        } catch {
+            if let failure = Failure(known: error) {
+                Console.error(failure.message, prefix: "\(programName): ")
+                Console.leave(failure.code.rawValue)
+            }
+            let (code, message) = (exitCode(for: error), fullMessage(for: error))
+            if code == .success, !message.isEmpty { print(message) } else { Console.error(message, prefix: "") }
+            Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
+        }
+        Console.leave(0)
+    }
+}
+
+/// The file name with which this program was called.
+package let programName = String(CommandLine.arguments.first?.split(separator: "/").last ?? "program")
+
+extension Failure {
+    /// Nil for an error that is not of this library.
+    package init?(known error: any Error) {
+        switch error {
+        case let failure as Failure: self = failure
+        case let error as RaftClientError: self.init(error)
+        case let error as RaftError: self.init(error)
+        default: return nil
+        }
+    }
+}
