@@ -5,8 +5,10 @@ builder:
       # The products, then the modules that they re-export. .ci/checks/docc builds the same list.
       documentation_targets:
         - Raft
+        - RaftNodes
         - RaftActors
         - RaftRuntime
+        - RaftEmbeddedNode
         - RaftEmbedding
         - RaftApplication
         - RaftCodable

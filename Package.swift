@@ -60,6 +60,7 @@ let package = Package(
         .library(name: "RaftMetrics", targets: ["RaftMetrics"]),
         .library(name: "RaftTracing", targets: ["RaftTracing"]),
         .library(name: "RaftCodable", targets: ["RaftCodable"]),
+        .library(name: "RaftNodes", targets: ["RaftNodes"]),
         .library(name: "RaftApplication", targets: ["RaftApplication"]),
         .library(name: "RaftActors", targets: ["RaftActors"]),
         .library(name: "RaftRuntime", targets: ["RaftRuntime"]),
@@ -129,8 +130,8 @@ package.targets += [
 // MARK: Programming models on top of a state machine
 
 package.targets += [
-    library("RaftCodable", ["Raft"]),  // Codable commands, outputs and states.
-    library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects, waiting and replicated actors.
+    library("RaftCodable", ["Raft"]),  // Codable commands and states, queries, waiting, and the check of releases.
+    library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects and replicated actors.
 ].located(in: "Sources/Models")
 
 // MARK: Running nodes and hosts, for any state machine
@@ -142,10 +143,12 @@ package.targets += [
     library("RaftTracing", ["Raft", "Tracing"]),
     library("RaftGroups", ["RaftStorage"]),  // Many groups on one host.
     library("RaftHosting", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),  // A node's services.
-    library("RaftEmbedding", ["RaftHosting", "RaftRouting", "RaftGroups", "RaftApplication"]),  // Nodes, hosts, actors.
-    library("RaftRuntime", ["RaftEmbedding", "RaftLifecycle"]),  // Adds them as services.
-    // Flags, signals, `dev`.
-    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "RaftGroups", "ArgumentParser"]),
+    // One durable node with a program's state machine, and its clients.
+    library("RaftEmbeddedNode", ["RaftHosting", "RaftRouting", "RaftCodable", "RaftLifecycle"]),
+    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
+    library("RaftNodes", ["RaftEmbeddedNode", "RaftCommandLine"]),  // The `main` of a state machine.
+    library("RaftEmbedding", ["RaftEmbeddedNode", "RaftGroups", "RaftApplication"]),  // Adds applications, hosts, actors.
+    library("RaftRuntime", ["RaftEmbedding"]),  // Adds an application as a service.
     library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
 ].located(in: "Sources/Runtime")
 
@@ -168,7 +171,8 @@ package.targets += [
 
 package.targets += [
     .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
-    library("RaftAdminTool", ["RaftCommandLine", "RaftApplication", "RaftKeyValueModel"]),  // Commands for any cluster.
+    // Commands for any cluster.
+    library("RaftAdminTool", ["RaftCommandLine", "RaftApplication", "RaftGroups", "RaftKeyValueModel"]),
     program("RaftAdminCommand", ["RaftAdminTool"]),
     program("RaftCommand", ["RaftAdminTool", "RaftServer", "RaftEtcdClient", "RaftHistory"]),
 ].located(in: "Sources/Tools")
@@ -201,7 +205,7 @@ let examples = [
     runtimeExample("Actors/Counter", "RaftActors"),
     runtimeExample("Actors/JobQueue", "RaftActors"),
     runtimeExample("Actors/Bank", "RaftActors"),
-    runtimeExample("StateMachines/Durable"),
+    runtimeExample("StateMachines/Durable", "RaftNodes"),
     runtimeExample("StateMachines/Upgrade"),
     example("StateMachines/InMemory", ["Raft"]),
     example("StateMachines/OwnTransport", ["RaftCodable", "RaftTransport"]),
@@ -240,6 +244,8 @@ package.targets += [
     tests(of: "RaftMetrics", ["MetricsTestKit"]),
     tests(of: "RaftTracing", ["InMemoryTracing", "RaftActors"]),
     tests(of: "RaftHosting"),
+    tests(of: "RaftEmbeddedNode"),
+    tests(of: "RaftNodes", ["DurableExample"]),
     tests(of: "RaftEmbedding", ["CProtobufSpy", "NIOEmbedded"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors"),

@@ -97,7 +97,7 @@ spec:
       containers:
         - name: raft
           image: swift-raft:latest
-          # For the image's entry point: `raft`, or the program of a service of actors.
+          # For the image's entry point: `raft`, or your own program.
           args:
             - serve
           env:

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 
 /// The votes for each name. Every node has the same.
 struct Votes: StateMachine, Codable {

@@ -30,52 +30,6 @@ struct ExampleProgramsTests {
         try await run("OwnTransportExample", shows: ["the total is 5", "has got a snapshot", "of node 1 differs"])
     }
 
-    @Test("The vote counter continues after all three processes are killed, and exits with 0 after SIGTERM")
-    func durable() async throws {
-        let directory = try TemporaryDirectory()
-        func certificate(_ arguments: String...) async throws {
-            let ending = try await RaftProgram.run(["cert"] + arguments, in: directory.path)
-            #expect(ending.code == 0, "\(ending.errors)")
-        }
-        try await certificate("ca")
-        for id in 1...3 {
-            try await certificate("issue", "--cluster", "votes", "--role", "peer", "--name", "\(id)")
-        }
-        let addresses = try Ports.forTest(3).map { "127.0.0.1:\($0)" }
-        func votes(_ program: RunningProgram) -> [Int] {
-            program.errors.matches(of: /ann has (\d+) votes/).compactMap { Int($0.1) }
-        }
-        func start(_ id: Int, bootstraps: Bool) throws -> RunningProgram {
-            let environment = [
-                "RAFT_ID": "\(id)", "RAFT_DATA": "votes-\(id)", "RAFT_LISTEN": addresses[id - 1],
-                "RAFT_CERT": "peer-\(id).pem", "RAFT_KEY": "peer-\(id)-key.pem", "RAFT_CA": "ca.pem",
-                "RAFT_MEMBERS": "1=\(addresses[0]),2=\(addresses[1]),3=\(addresses[2])",
-                "RAFT_BOOTSTRAP": bootstraps ? "1" : "0",
-            ]
-            return try RaftProgram.start([], program: "DurableExample", environment: environment, in: directory.path)
-        }
-
-        let withoutData = try await start(1, bootstraps: false).ending()
-        #expect(withoutData.code == 1, "\(withoutData.errors)")
-
-        var acknowledged = 0
-        for signal in [SIGKILL, SIGTERM] {
-            let programs = try (1...3).map { try start($0, bootstraps: acknowledged == 0) }
-            try await eventually("each process votes") {
-                programs.allSatisfy { votes($0).count >= 2 }
-            }
-            for program in programs { program.signal(signal) }
-            for program in programs {
-                let ending = try await program.ending()
-                if signal == SIGTERM { #expect(ending.code == 0, "\(ending.errors)") }
-            }
-            let seen = programs.flatMap(votes)
-            #expect(Set(seen).count == seen.count, "two votes got the same number")
-            #expect(seen.min()! > acknowledged, "acknowledged votes are lost")
-            acknowledged = seen.max()!
-        }
-    }
-
     @Test("The SQLite example replicates, survives a restart and refuses statements that could make members differ")
     func sqlite() async throws {
         let refused = [

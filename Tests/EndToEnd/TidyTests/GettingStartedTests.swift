@@ -10,7 +10,6 @@ struct GettingStartedTests {
         "Tests/TallyTests/CounterTests.swift": "Tests/EndToEnd/ExamplesTests/CounterTests.swift",
         "Sources/Votes/Votes.swift": "Examples/StateMachines/Durable/Votes.swift",
         "Sources/Votes/Program.swift": "Examples/StateMachines/Durable/Program.swift",
-        "Sources/Votes/Settings.swift": "Examples/StateMachines/Durable/Settings.swift",
         "Tests/VotesTests/VotesTests.swift": "Tests/EndToEnd/ExamplesTests/VotesTests.swift",
     ]
 

@@ -25,11 +25,12 @@ struct ModuleGraphTests {
         "A product compiles nothing that its users do not need",
         arguments: [
             ("Raft", "Raft(?!Platform).|NIO|Proto|SSL"),
+            ("RaftNodes", "Groups|Application|Embedding|Actors|KeyValue|Etcd|RaftClient|LMDB|HTTP2|Simulation"),
             ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation|CommandLine|ArgumentParser"),
             ("RaftActors", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftHosting", "RaftRouting|RaftApplication|RaftGroups"),
             ("RaftClient", "Etcd|LMDB|RaftStorage"),
-            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftEmbedding"),
+            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftEmbedd"),
             ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
             ("RaftAdminCommand", "RaftKeyValue$|Etcd|RaftClient|RaftServer|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftCommand", "Simulation|DropUnsynced"),
@@ -38,6 +39,13 @@ struct ModuleGraphTests {
         let (all, pattern) = (compiled(for: product), try Regex(unwanted))
         #expect(all.contains("CChecksum"))
         #expect(all.filter { $0.contains(pattern) } == [])
+    }
+
+    @Test("RaftNodes passes on only plain Raft as whole modules")
+    func plainExports() throws {
+        let lines = try #require(modules["RaftNodes"]).flatMap(\.lines)
+        let whole = lines.compactMap { $0.wholeMatch(of: /@_exported public import (\w+)/)?.1 }
+        #expect(whole == ["Logging", "Raft", "RaftCodable"])
     }
 
     /// SwiftPM lets a module import whatever happens to be built before it.

@@ -129,7 +129,10 @@ struct TidyTests {
 
     @Test("The modules that speak to other members read and write no protobuf fields by hand")
     func protobufByHand() {
-        let folders = ["Sources/Network/RaftTransport", "Sources/Runtime/RaftHosting", "Sources/Runtime/RaftEmbedding"]
+        let folders = [
+            "Sources/Network/RaftTransport", "Sources/Runtime/RaftHosting", "Sources/Runtime/RaftEmbeddedNode",
+            "Sources/Runtime/RaftEmbedding",
+        ]
         for file in folders.flatMap({ SourceFile.all(under: $0) }) {
             for (number, text) in file.code where text.contains("WireWriter") || text.contains("PlainReader") {
                 breach(file.path, number, "a message bypasses protobuf-c", cure: "Use `ProtobufCodec`.")

@@ -121,6 +121,14 @@ struct KubernetesTests {
         #expect(members["spec"]["podManagementPolicy"] == .string("Parallel"), "no member is ready without a majority")
     }
 
+    @Test("The program of a state machine takes every variable of the pods")
+    func nodeProgram() throws {
+        let first = try configuration(of: 2, isFirstStart: true, as: .program)
+        #expect(first.origin == .bootstrap && first.members?.voters == [1, 2, 3])
+        #expect(first.health != nil && first.metrics != nil)
+        #expect(try configuration(of: 2, isFirstStart: false, as: .program).origin == .refuse)
+    }
+
     @Test("The same manifests run a service of actors")
     func actors() throws {
         let first = try configuration(of: 2, isFirstStart: true, as: .host)
