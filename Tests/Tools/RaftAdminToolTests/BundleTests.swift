@@ -89,6 +89,27 @@ struct BundleTests {
             ])
     }
 
+    @Test("The program of a state machine gets a unit, and joins and has witnesses as the server does")
+    func nodeProgram() throws {
+        let votes = BundleFolder(path: directory.file("votes"))
+        try votes.create(
+            BundlePlan(cluster: "votes", machines: ["a=a:1", "b=b:1"], nodeProgram: "/opt/Votes"), days: 1)
+        #expect(try !votes.add("c=c:1@rome", id: nil, isWitness: true, days: 1).isHost)
+        let added = try BundleFile.decode(text("votes/c.bundle"), from: "c")
+        #expect(added.format == 3)
+        _ = try system.install(added, start: .join, replacing: false)
+        #expect(try text("run/raft-first-start") == "RAFT_JOIN=1\n")
+        #expect(try text("etc/systemd/system/raft.service").contains("ExecStart=/opt/Votes serve\n"))
+        let variables = EnvironmentFile(try text("etc/raft/raft.env"))
+        #expect(SettingValues.misspelled(variables.names, for: .program) == [])
+        let node = try ServePlan(.program, SettingValues { variables[$0] }).process.node
+        #expect(node.zone == "rome" && node.environment.isWitness)
+        let message = refusal {
+            _ = try BundlePlan(cluster: "v", machines: ["a=a"], settings: ["RAFT_QUOTA=1GiB"], nodeProgram: "/opt/V")
+        }
+        #expect(message.contains("not a setting"))
+    }
+
     @Test("The bundles of actors refuse what a host or its unit cannot do")
     func hostRefusals() {
         for (program, witnesses, settings, part) in [

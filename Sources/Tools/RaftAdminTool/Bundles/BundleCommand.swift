@@ -1,4 +1,5 @@
 internal import RaftPlatform
+internal import RaftStorage
 
 struct BundleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -39,6 +40,11 @@ struct BundleCreate: ParsableCommand {
     var settings: [String] = []
     @Option(
         help: ArgumentHelp(
+            "Run this program of a state machine instead of the key-value server: its path on the machines.",
+            valueName: "file"))
+    var nodeProgram: String?
+    @Option(
+        help: ArgumentHelp(
             "Run this service of actors instead of the key-value server: its path on the machines.", valueName: "file"))
     var program: String?
     @Option(help: "The validity of the certificates in days.") var days = 365
@@ -47,7 +53,8 @@ struct BundleCreate: ParsableCommand {
 
     func run() throws {
         let plan = try BundlePlan(
-            cluster: cluster, machines: machines, witnesses: witness, settings: settings, program: program)
+            cluster: cluster, machines: machines, witnesses: witness, settings: settings, program: program,
+            nodeProgram: nodeProgram)
         let folder = BundleFolder(path: folder ?? cluster)
         try BundleCommand.local { try folder.create(plan, days: days) }
         var table = Table(["ID", "ADDRESS", "ZONE", "BUNDLE"])
@@ -69,7 +76,7 @@ struct BundleAdd: ParsableCommand {
         commandName: "add",
         abstract: "Write the bundle of a further machine.",
         discussion: """
-            Also adds its address to the context file. A key-value cluster changes only with `raft member add`; \
+            Also adds its address to the context file. A cluster of nodes changes only with `raft member add`; \
             a host of actors gets replicas once it runs.
 
             \(Failure.exitCodeHelp)
@@ -178,7 +185,7 @@ struct BundleInstall: AsyncParsableCommand {
         commandName: "install",
         abstract: "Install a bundle in /etc/raft, and start its node.",
         discussion: """
-            Run it as root, after installing the package. A service of actors needs only its program: this command adds the \
+            Run it as root, after installing the package. A program of your own needs no package: this command adds the \
             user raft and the unit raft.service. With --bootstrap or --join it enables and starts the service; without them it \
             only writes the files, as a restore needs. If the start fails, remove the cause and repeat the command. It never \
             changes a data directory, and keeps the certificates and settings of an installed node.
@@ -192,7 +199,8 @@ struct BundleInstall: AsyncParsableCommand {
 
     @Argument(help: "The bundle; - for standard input.") var file: String
     @Flag(help: "Start the node as an initial member of a cluster that has never run.") var bootstrap = false
-    @Flag(help: "Start the node as a new or replaced member. A key-value server then waits for `raft member add`.")
+    @Flag(
+        help: "Start the node as a new or replaced member. Unless it runs actors, it then waits for `raft member add`.")
     var join = false
     @Flag(help: "Overwrite certificates and settings, and remove those that the folder has dropped.")
     var replace = false
@@ -245,7 +253,7 @@ struct BundleInstall: AsyncParsableCommand {
             )
         }
         try say(
-            "\(node.title) runs\(node.hasData ? " on its earlier data" : join && bundle.program == nil ? ", and waits for `raft member add`" : "")"
+            "\(node.title) runs\(node.hasData ? " on its earlier data" : join && bundle.kind != .host ? ", and waits for `raft member add`" : "")"
         )
     }
 

@@ -1,3 +1,5 @@
+internal import RaftStorage
+
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials
 #else
@@ -19,7 +21,7 @@ struct BundleFile: Codable, Hashable {
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]
 
-    /// 2 with a ``program``, which earlier releases would ignore.
+    /// 2 for a service of actors, and 3 for the program of a state machine. Earlier releases would run another kind.
     var format = 1
     /// The text of each file in `/etc/raft`.
     var files: [String: String]
@@ -27,10 +29,12 @@ struct BundleFile: Codable, Hashable {
     var settings: [String: String]?
     /// The initial members; nil unless the node is one of them.
     var members: String?
-    /// The path of the program of a service of actors; nil for the key-value server.
+    /// The path of the program to run; nil for the key-value server.
     var program: String?
     /// The hosts that a host of actors calls when it joins.
     var hosts: String?
+
+    var kind: NodeStart.Starter { program == nil ? .server : format == 2 ? .host : .program }
 
     /// The files, in the order in which to write them.
     var names: [String] {
@@ -70,12 +74,12 @@ struct BundleFile: Codable, Hashable {
 
     static func decode(_ text: String, from source: String) throws(Failure) -> BundleFile {
         guard let bundle = try? JSONDecoder().decode(Self.self, from: Data(text.utf8)),
-            bundle.format == (bundle.program == nil ? 1 : 2),
+            (bundle.program == nil ? [1] : [2, 3]).contains(bundle.format),
             Set(bundle.files.keys) == Set(bundle.names)
         else {
             throw Failure(
                 .usage,
-                "\(source) is not a complete bundle of format 1 or 2; name a file that `raft bundle create` wrote")
+                "\(source) is not a complete bundle of format 1, 2 or 3; name a file that `raft bundle create` wrote")
         }
         for (name, value) in bundle.settings ?? [:] { try EnvironmentFile.check(name, value) }
         for list in [bundle.members, bundle.hosts] { try EnvironmentFile.check("RAFT_MEMBERS", list ?? "") }

@@ -69,6 +69,7 @@ extension BundleFolder {
         var bundle = BundleFile(files: files, settings: settings, members: members)
         bundle.setLists(try lists())
         if let program = plan.program { (bundle.format, bundle.program, bundle.hosts) = (2, program, plan.members) }
+        if let program = plan.nodeProgram { (bundle.format, bundle.program) = (3, program) }
         return bundle
     }
 

@@ -67,9 +67,11 @@ struct BundlePlan: Codable, Hashable {
     ].map { "RAFT_" + $0 }
 
     let cluster: String
-    /// See ``BundleFile/program``.
+    /// The path of a service of actors.
     let program: String?
-    private var kind: NodeStart.Starter { program == nil ? .server : .host }
+    /// The path of the program of a state machine.
+    let nodeProgram: String?
+    var kind: NodeStart.Starter { program != nil ? .host : nodeProgram != nil ? .program : .server }
     private(set) var machines: [Machine] = []
     /// Further variables for every machine.
     private(set) var settings: [String: String] = [:]
@@ -78,11 +80,17 @@ struct BundlePlan: Codable, Hashable {
 
     var members: String { machines.map { "\($0.id)=\($0.address)" }.joined(separator: ",") }
 
-    init(cluster: String, machines: [String], witnesses: [String] = [], settings: [String] = [], program: String? = nil)
-        throws(Failure)
-    {
-        (self.cluster, self.program) = (cluster, program)
-        if let program { try ServiceUnit.check(program: program) }
+    init(
+        cluster: String, machines: [String], witnesses: [String] = [], settings: [String] = [], program: String? = nil,
+        nodeProgram: String? = nil
+    ) throws(Failure) {
+        self.cluster = cluster
+        self.program = program
+        self.nodeProgram = nodeProgram
+        guard program == nil || nodeProgram == nil else {
+            throw Failure(.usage, "--program and --node-program exclude each other; give one of them")
+        }
+        if let path = program ?? nodeProgram { try ServiceUnit.check(program: path) }
         try set(settings)
         for text in machines { try add(text, isWitness: witnesses.contains { text.hasPrefix($0 + "=") }) }
         for name in witnesses where !self.machines.contains(where: { $0.name == name }) {
@@ -106,7 +114,8 @@ struct BundlePlan: Codable, Hashable {
             }
             settings[sides[0]] = sides[1].isEmpty ? nil : sides[1]
         }
-        if let problem = SettingValues.misspelled(settings.keys, for: kind, program: program ?? "raft").first {
+        let path = program ?? nodeProgram ?? "raft"
+        if let problem = SettingValues.misspelled(settings.keys, for: kind, program: path).first {
             throw Failure(.usage, "--set \(problem)")
         }
         for machine in machines { try check(machine) }

@@ -68,15 +68,15 @@ struct Installation {
         let notes = isKept ? [] : adopt(settings, into: &variables)
         let first = try start.map { try Self.variables(for: $0, bundle) }
         let process = try ServePlan(
-            bundle.program == nil ? .server : .host, SettingValues { [variables] in first?[$0] ?? variables[$0] }
+            bundle.kind, SettingValues { [variables] in first?[$0] ?? variables[$0] }
         ).process
         let (node, data) = (process.node, process.directory)
-        let hasData = try hasData(node, in: data, isHost: bundle.program != nil)
+        let hasData = try hasData(node, in: data, isHost: bundle.kind == .host)
         let mark = root + StartedMark(beside: data, cluster: node.cluster, node: node.id).path
         if start == .bootstrap, !hasData, access(mark, F_OK) == 0 {
             throw Failure(
                 .refused,
-                "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, \(bundle.program == nil ? "remove the member and " : "")use --join. Only to begin a new cluster, remove that file"
+                "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, \(bundle.kind != .host ? "remove the member and " : "")use --join. Only to begin a new cluster, remove that file"
             )
         }
 

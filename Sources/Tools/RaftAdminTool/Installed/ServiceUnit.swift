@@ -1,6 +1,6 @@
 internal import RaftPlatform
 
-/// What the Debian package brings to the key-value server, for a service of actors: the user, and the unit of systemd.
+/// What the Debian package brings to the key-value server, for another program: the user, and the unit of systemd.
 enum ServiceUnit {
     static let path = "/etc/systemd/system/raft.service"
 
@@ -30,7 +30,7 @@ enum ServiceUnit {
     static func text(program: String) -> String {
         """
         [Unit]
-        Description=Service of actors (swift-raft)
+        Description=\(program.split(separator: "/").last ?? "") (swift-raft)
         Wants=network-online.target
         After=network-online.target
         StartLimitIntervalSec=0
