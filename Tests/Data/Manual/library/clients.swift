@@ -1,12 +1,10 @@
 // with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
+import RaftNodes
 
-func serve(id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers) async throws {
-    // block: struct Count
+// block: struct Count
 
-    func call() async throws {
-        // block: let tls = TLSFiles(certificate: "client
-    }
+func call() async throws {
+    // block: let tls = TLSFiles(certificate: "client
 }
 
 func administer() async throws {

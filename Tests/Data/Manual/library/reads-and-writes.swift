@@ -1,5 +1,5 @@
 // with: Examples/StateMachines/InMemory/Counter.swift
-import RaftRuntime
+import RaftNodes
 
 func write(command: Counter.Add, node: RaftNode<Counter>) async throws {
     // block: let total = try await node.write

@@ -1,13 +1,5 @@
 // with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
-
-func backUp(options: inout NodeOptions<Votes>) {
-    // block: options.backup
-}
-
-func upload(options: inout NodeOptions<Votes>) {
-    // block: let rclone
-}
+import RaftNodes
 
 func save(node: RaftNode<Votes>) async throws {
     // block: try await node.saveBackup

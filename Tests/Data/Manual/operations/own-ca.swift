@@ -1,5 +1,5 @@
 // with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
+import RaftNodes
 
 func listen(options: inout NodeOptions<Votes>) {
     // block: options.peerListener

@@ -1,5 +1,5 @@
 // with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
+import RaftNodes
 
 func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws {
     // block: try await withRaftNode
