@@ -147,7 +147,8 @@ package.targets += [
     library("RaftEmbeddedNode", ["RaftHosting", "RaftRouting", "RaftCodable", "RaftLifecycle"]),
     library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
     library("RaftNodes", ["RaftEmbeddedNode", "RaftCommandLine"]),  // The `main` of a state machine.
-    library("RaftEmbedding", ["RaftEmbeddedNode", "RaftGroups", "RaftApplication"]),  // Adds applications, hosts, actors.
+    // Adds applications, hosts and actors.
+    library("RaftEmbedding", ["RaftEmbeddedNode", "RaftGroups", "RaftApplication"]),
     library("RaftRuntime", ["RaftEmbedding"]),  // Adds an application as a service.
     library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
 ].located(in: "Sources/Runtime")

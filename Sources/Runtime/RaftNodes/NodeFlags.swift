@@ -6,15 +6,22 @@ internal import RaftStorage
 ///
 /// Add `@OptionGroup var flags: NodeFlags` to your command, or call `NodeFlags.parseOrExit()`. Then pass them to
 /// `RaftNodeService.init(machine:flags:configure:logger:)`.
-public struct NodeFlags: ParsableArguments, Sendable {
-    enum Choice: FlagChoice {
+public struct NodeFlags: ParsableArguments, CustomReflectable, Sendable {
+    private enum Choice: FlagChoice {
         static let kind = NodeStart.Starter.program
         /// The program decides about its log, its end and its state machine.
         static let omittedFlags: Set = ["--log-level", "--log-format", "--stop-on-eof", "--witness"]
     }
 
-    @OptionGroup var table: TableFlags<Choice>
+    /// The text of each flag that was given.
+    private(set) var given: [String: String] = [:]
 
-    /// Only for ArgumentParser, which fills the flags in.
+    /// No flags.
     public init() {}
+
+    /// For ArgumentParser, which reads the flags by decoding.
+    public init(from decoder: any Decoder) throws { given = try Choice.readFlags(from: decoder) }
+
+    /// For ArgumentParser, which finds the flags by reflection.
+    public var customMirror: Mirror { Mirror(self, children: Choice.optionGroups) }
 }

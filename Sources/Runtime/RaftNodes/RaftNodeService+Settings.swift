@@ -16,17 +16,17 @@ extension RaftNodeService {
     ///
     /// - Parameters:
     ///   - machine: the replicated state, as it is before the first command.
-    ///   - flags: have precedence over the variables; nil if the program takes none.
+    ///   - flags: have precedence over the variables.
     ///   - configure: changes the defaults, as `NodeProgram.configure(options:node:)` does.
     ///   - logger: hears what the node has to say, and of variables that are misspelled.
     /// - Throws: `RaftError.Code.invalidConfiguration` for a setting that is missing or wrong, or the errors of a start
     ///   that `withRaftNode` lists.
     public convenience init(
-        machine: sending Machine, flags: NodeFlags? = nil,
+        machine: sending Machine, flags: NodeFlags = NodeFlags(),
         configure: (_ options: inout NodeOptions<Machine>, _ node: inout Configuration) -> Void = { _, _ in },
         logger: Logger = Logger(label: "raft")
     ) async throws(RaftError) {
-        let plan = try Self.plan(SettingValues(flags: flags?.table.flags ?? [:]), configure)
+        let plan = try Self.plan(SettingValues(flags: flags.given), configure)
         for warning in SettingValues.misspelled(Console.variableNames, for: .program, program: nil) {
             logger.warning("\(warning)")
         }

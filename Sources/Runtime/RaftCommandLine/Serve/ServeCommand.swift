@@ -19,44 +19,41 @@ package protocol ServedProcess: FlagChoice {
 }
 
 /// A `serve` command, with the flags of ``SettingTable``.
-package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand {
+package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand, CustomReflectable {
     package static var configuration: CommandConfiguration { Process.configuration }
 
-    @OptionGroup private var table: TableFlags<Process>
-
-    /// See ``SettingValues/flags``.
-    package var flags: [String: String] { table.flags }
-
-    package init() {}
-
-    package func run() async throws { try await Process.run(SettingValues(flags: flags)) }
-}
-
-/// The flags of ``SettingTable``, under the titles of its sections.
-///
-/// ArgumentParser finds options by reflection and reads them by decoding. This type does both from the table.
-package struct TableFlags<Process: FlagChoice>: ParsableArguments, CustomReflectable, Sendable {
     /// See ``SettingValues/flags``.
     package private(set) var flags: [String: String] = [:]
 
     package init() {}
 
-    package init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: Name.self)
-        func read<Section: SettingSection>(_: Section.Type) throws -> [String: String] {
-            try container.decode(
-                OptionGroup<SectionFlags<Section, Process>>.self, forKey: Name(stringValue: Section.title)
-            )
-            .wrappedValue.flags
+    package init(from decoder: any Decoder) throws { flags = try Process.readFlags(from: decoder) }
+
+    package var customMirror: Mirror { Mirror(self, children: Process.optionGroups) }
+
+    package func run() async throws { try await Process.run(SettingValues(flags: flags)) }
+}
+
+// ArgumentParser finds options by reflection and reads them by decoding. These do both from the table. They are no option
+// group of their own, because each level of groups triples the time of parsing.
+extension FlagChoice {
+    /// One for each section of the table.
+    package static var optionGroups: [Mirror.Child] {
+        func group<Section: SettingSection>(_: Section.Type) -> Mirror.Child {
+            (Section.title, OptionGroup<SectionFlags<Section, Self>>(title: Section.title))
         }
-        for section in SettingTable.sections { flags.merge(try read(section)) { $1 } }
+        return SettingTable.sections.map { group($0) }
     }
 
-    package var customMirror: Mirror {
-        func group<Section: SettingSection>(_: Section.Type) -> Mirror.Child {
-            (Section.title, OptionGroup<SectionFlags<Section, Process>>(title: Section.title))
+    package static func readFlags(from decoder: any Decoder) throws -> [String: String] {
+        let container = try decoder.container(keyedBy: Name.self)
+        func read<Section: SettingSection>(_: Section.Type) throws -> [String: String] {
+            let key = Name(stringValue: Section.title)
+            return try container.decode(OptionGroup<SectionFlags<Section, Self>>.self, forKey: key).wrappedValue.flags
         }
-        return Mirror(self, children: SettingTable.sections.map { group($0) })
+        var flags: [String: String] = [:]
+        for section in SettingTable.sections { flags.merge(try read(section)) { $1 } }
+        return flags
     }
 }
 
