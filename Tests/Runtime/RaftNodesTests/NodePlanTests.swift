@@ -60,7 +60,7 @@ struct NodePlanTests {
         #expect(flags(.program).isSubset(of: flags(.server)))
         #expect(
             flags(.server).subtracting(flags(.program)) == [
-                "--follow-writes", "--history-revisions", "--history-bytes", "--history-age", "--quota",
+                "--history-revisions", "--history-bytes", "--history-age", "--quota",
                 "--max-value-bytes", "--max-txn-operations", "--max-watches", "--trace",
             ])
     }

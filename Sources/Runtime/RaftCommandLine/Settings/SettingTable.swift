@@ -245,7 +245,7 @@ package enum SettingTable {
                 "--preference-interval", .node, .time(\.process.node.preferenceInterval),
                 "The minimum time between two automatic transfers of leadership to a preferred or nearer member."),
             Setting(
-                "--follow-writes", .server,
+                "--follow-writes", .node,
                 .time(Configuration.followingPeriods) { $0.process.node.followsWritesAfter = $1 },
                 default: "off",
                 "While this node leads, transfer leadership to another zone once two thirds of the writes have come from there for this long. Give it to every member. A preferred zone or member has precedence."

@@ -1,5 +1,5 @@
 // with: Examples/StateMachines/Durable/Votes.swift
-import RaftRuntime
+import RaftNodes
 
 func start(tls: TLSFiles, members: InitialMembers) async throws {
     // block: let raft
