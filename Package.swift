@@ -315,6 +315,9 @@ if buildsCompatibility {
             name: "ActorCampaign", dependencies: ["RaftActors"], path: "Tests/Programs/ActorCampaign",
             packageAccess: false
         ),
+        .executableTarget(
+            name: "RestartCampaign", dependencies: ["RaftRuntime"], path: "Tests/Programs/RestartCampaign",
+            packageAccess: false),
         // The fragments in a release's articles, and every public symbol that it had.
         .testTarget(
             name: "ReleasedProgramTests",

@@ -18,3 +18,12 @@ jobs:
       - uses: actions/checkout@v4
       - run: swift build -c release --static-swift-stdlib --product raft-simulate
       - run: .ci/campaigns/fresh-seeds 60
+
+  restarts:
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    container: swift:6.3-bookworm
+    steps:
+      - run: apt-get update && apt-get install -y git libssl-dev liblmdb-dev libprotobuf-c-dev pkg-config openssl python3
+      - uses: actions/checkout@v4
+      - run: .ci/campaigns/restarts 60
