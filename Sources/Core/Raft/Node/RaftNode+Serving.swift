@@ -63,15 +63,27 @@ extension RaftNode {
 }
 
 private final class PendingIndexedRead<Machine: StateMachine>: PendingStateRead<Machine>, @unchecked Sendable {
-    // @unchecked: as its superclass.
-    private let body: RaftNode<Machine>.IndexedRead
-    private let failure: @Sendable (RaftError) -> Void
+    // @unchecked: as its superclass. Only the thread that has claimed this call reads or clears the closures.
+    // They are released with the answer, because they may refer to the node whose ``Deadlines`` still keep this call.
+    private var body: RaftNode<Machine>.IndexedRead?
+    private var failure: (@Sendable (RaftError) -> Void)?
 
     init(_ body: @escaping RaftNode<Machine>.IndexedRead, _ failure: @escaping @Sendable (RaftError) -> Void) {
         self.body = body
         self.failure = failure
     }
 
-    override func failed(_ error: RaftError) { failure(error) }
-    override func serve(_ machine: borrowing Machine, at applied: LogIndex) { body(machine, applied) }
+    override func failed(_ error: RaftError) {
+        let callback = failure
+        body = nil
+        failure = nil
+        callback?(error)
+    }
+
+    override func serve(_ machine: borrowing Machine, at applied: LogIndex) {
+        let run = body
+        body = nil
+        failure = nil
+        run?(machine, applied)
+    }
 }

@@ -130,8 +130,11 @@ final class Deadlines: Sendable {
     }
 
     private func arm(_ due: Instant, at now: Instant) {
-        loop.after(due - now, Block { [self] in fire() })
+        loop.after(due - now, AwaitedBlock({ [self] in fire() }, ifEnded: { [self] in removeAll() }))
     }
+
+    /// A stored call can refer to its node, which would then never be freed. The node answers its calls when it ends.
+    private func removeAll() { _ = state.withLock { exchange(&$0, with: State()) } }
 
     private func fire() {
         let now = loop.now

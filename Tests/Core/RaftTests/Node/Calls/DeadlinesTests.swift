@@ -55,6 +55,18 @@ struct DeadlinesTests {
         #expect(waiting.answerCount == 1)
     }
 
+    @Test("No call is kept once the loop has ended, because it could keep its node alive")
+    func endedLoop() async {
+        let loop = ThreadLoop(name: "deadlines")
+        let deadlines = Deadlines(loop: loop)
+        await withCheckedContinuation { (ended: CheckedContinuation<Void, Never>) in
+            loop.after(.seconds(3600), AwaitedBlock({}, ifEnded: { ended.resume() }))
+            loop.stop()
+        }
+        deadlines.add(Caller().completion, within: .seconds(3600), "nothing came")
+        #expect(deadlines.count == 0)
+    }
+
     @Test("Many short deadlines beside a long one need at most two timers")
     func timers() {
         let deadlines = Deadlines(loop: loop)
