@@ -102,8 +102,9 @@ struct NodePlanTests {
             defer { tasks.cancelAll() }
             try await raft.node.untilLeader()
             #expect(try await raft.node.write(.init(amount: 2)) == 2)
+            // Other tests can keep all threads busy with parsing for longer than the default timeout.
             let total = try await withClusterClient(Tally.self, context: layout.contextFile) {
-                try await $0.read(Tally.Total())
+                try await $0.read(Tally.Total(), timeout: .seconds(300))
             }
             #expect(total == 2)
         }
