@@ -150,7 +150,7 @@ package.targets += [
     // Adds applications, hosts and actors.
     library("RaftEmbedding", ["RaftEmbeddedNode", "RaftGroups", "RaftApplication"]),
     library("RaftRuntime", ["RaftEmbedding"]),  // Adds an application as a service.
-    library("RaftActors", ["RaftRuntime", "RaftCommandLine"]),  // The `main` of a service of actors.
+    library("RaftActors", ["RaftRuntime", "RaftNodes"]),  // The `main` of a service of actors.
 ].located(in: "Sources/Runtime")
 
 // MARK: The key-value server
