@@ -95,8 +95,7 @@ package struct LeaderRanking {
             let near = best(of: equals).map(\.id)
             return near.contains(voter.id) && distances.isFar(leader.id, comparedWith: near) ? .distance : nil
         }
-        guard voter.score(by: criterion) > leader.score(by: criterion), voter.canCommit,
-            criterion.isFault || !voter.isOnProbation
+        guard voter.score(by: criterion) > leader.score(by: criterion), criterion.isFault || !voter.isOnProbation
         else { return nil }
         // A leader that refuses commands can still commit the log, and repair a member.
         return voter.health.acceptsCommands || criterion == .commits || leader.health == .awaitsRepair ? criterion : nil

@@ -8,7 +8,7 @@ extension HostSimulation {
     /// hosts. A deleted one stays deleted.
     ///
     /// Invariant H7: After all faults are repaired, all groups rest, the logs are bounded, and leaders keep to their
-    /// zones and off a drained host.
+    /// zones, once the probations there have ended, and off a drained host.
     func finish() throws {
         isStormy = false
         say("no more faults")
@@ -23,6 +23,7 @@ extension HostSimulation {
         try wait("H6", pendingChange)
         try wait("H6", misplaced)
         try audit(living)
+        try wait("H7", within: .seconds(90) + longestProbation, leaderOutsideItsZone)
         try wait("H7", unsettled)
         let drained = pick(hosts)
         drained.host?.drain(true, within: .seconds(1), HostCall { _ in })
@@ -95,8 +96,7 @@ extension HostSimulation {
     }
 
     private func unsettled() -> String? {
-        let leaders = hosts.map { host in host.groups.filter { $0.group.node.status.role == .leader } }
-        for (host, led) in zip(hosts, leaders) {
+        for host in hosts {
             if settings.restsIdleGroups, let busy = host.groups.first(where: { !$0.group.node.status.isResting }) {
                 return "group \(busy.name) does not rest on host \(host.id)"
             }
@@ -105,7 +105,20 @@ extension HostSimulation {
                 $0 + $1.count
             }
             if size > limit { return "the log of host \(host.id) has \(size) bytes" }
+        }
+        return leaderOutsideItsZone()
+    }
+
+    /// How long the leaders still keep some host on probation.
+    private var longestProbation: Duration {
+        let ends = hosts.flatMap(\.groups).flatMap(\.group.node.status.peers).compactMap(\.probationEnd)
+        return max((ends.max() ?? .zero) - scheduler.now, .zero)
+    }
+
+    private func leaderOutsideItsZone() -> String? {
+        for host in hosts {
             guard let wanted = settings.leaderZones.first, zone(of: host.id) != wanted else { continue }
+            let led = host.groups.filter { $0.group.node.status.role == .leader }
             for (name, group) in led
             where group.node.status.configuration?.voters.contains(where: { zone(of: $0) == wanted }) == true {
                 return "host \(host.id) leads group \(name) from outside \(wanted)"

@@ -44,9 +44,7 @@ extension LeaderRules {
         _ state: borrowing NodeState
     ) -> Bool {
         if criterion == .commits { return true }
-        guard state.commitIndex >= openingIndex, state.isConfigurationCommitted, !configuration.isJoint else {
-            return false
-        }
+        guard reachesEnough(peer, state) != false else { return false }
         if criterion == .health, state.logShortage != nil || isOutvoted(state.me, state) { return true }
         // On a network that has become too slow for the timers a transfer fails, and costs the leader that was about to
         // record longer ones.
@@ -90,11 +88,16 @@ extension LeaderRules {
         return now - (leadership.failedAt ?? leadership.since) >= settings.preferenceInterval
     }
 
-    /// Whether the advantage rests on facts: on reports that have arrived, and that are newer than what they are about.
+    /// Whether the advantage rests on facts: on a committed configuration, and on reports that have arrived and are newer
+    /// than what they are about.
     private func isConfirmed(
         _ voter: LeaderRanking.Voter, _ criterion: LeaderRanking.Criterion, _ state: borrowing NodeState
     ) -> Bool {
-        guard let at = position(of: voter.id), couldCommit(progress[at], state) != nil else { return false }
+        if criterion == .commits { return true }
+        guard let at = position(of: voter.id), reachesEnough(progress[at], state) == true,
+            state.commitIndex >= openingIndex, state.isConfigurationCommitted,
+            state.membership.current?.isJoint == false
+        else { return false }
         // An earlier release never reports its links, so the wait for the first report is limited.
         let isEarly = state.now - leadership.since < state.timing.electionTimeout.lowerBound
         if isEarly, progress[at].facts.missingPeers == nil, LinkWatch.peers(state) != nil { return false }

@@ -38,7 +38,7 @@ extension LeaderRules {
     func rank(of peer: Progress, beside own: LeaderRanking.Voter, _ state: borrowing NodeState) -> LeaderRanking.Voter {
         var voter = placed(peer.peer, state)
         let voters = state.membership.current?.voters ?? []
-        voter.canCommit = couldCommit(peer, state) ?? own.canCommit
+        voter.canCommit = own.canCommit ? reachesEnough(peer, state) != false : couldCommit(peer, state)
         voter.missedCount = peer.facts.missingPeers.map { voters.count(where: $0.contains) } ?? own.missedCount
         // Otherwise two voters whose large messages do not reach a third would each think the other better.
         voter.missedCount = max(voter.missedCount, min(peer.facts.failedLinkCount, own.missedCount))

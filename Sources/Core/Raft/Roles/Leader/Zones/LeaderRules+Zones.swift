@@ -46,17 +46,22 @@ extension LeaderRules {
         return copies.suffice { !copies.isAbsent($0) }
     }
 
-    /// Whether a peer could commit as leader; nil while the survey may still tell.
-    func couldCommit(_ peer: Progress, _ state: borrowing NodeState) -> Bool? {
+    /// Whether a peer reaches enough members for an election and for the copies of a write; nil while the survey may still
+    /// tell.
+    func reachesEnough(_ peer: Progress, _ state: borrowing NodeState) -> Bool? {
         guard !lacksMajority(peer, state), let configuration = state.membership.current else { return false }
-        guard configuration.policy.durableZones > 1 || !canCommit(state) else { return true }
+        guard configuration.policy.durableZones > 1 else { return true }
+        let reached = survey.reports[peer.peer]
+        if let reached, DataCopies(configuration, progress, state).suffice(reached.contains) { return true }
+        // A follower's first reports precede the answers to its tests. A release that reports nothing is trusted.
+        return survey.age(now: state.now) < state.timing.electionTimeout.upperBound ? nil : reached == nil
+    }
+
+    /// Whether a peer is known to be able to commit what this leader cannot.
+    func couldCommit(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        guard let configuration = state.membership.current else { return false }
         let copies = DataCopies(configuration, progress, state)
-        let reached = reports(copies)[peer.peer]
-        if let reached, !copies.isAbsent(peer.peer), copies.suffice(reached.contains) { return true }
-        // A follower's first reports precede the answers to its tests.
-        guard survey.age(now: state.now) >= state.timing.electionTimeout.upperBound else { return nil }
-        // A release that does not report whom it reaches is trusted.
-        return reached == nil && canCommit(state)
+        return !copies.isAbsent(peer.peer) && reports(copies)[peer.peer].map { copies.suffice($0.contains) } == true
     }
 
     /// Whom each follower reaches, without the members that would store nothing for any leader.
@@ -86,7 +91,7 @@ extension LeaderRules {
             membershipWork.stepDownDeadline == nil, !canCommit(state)
         else { return false }
         survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
-        guard !successors(state).contains(where: { couldCommit($0, state) == true }) else { return false }
+        guard !successors(state).contains(where: { couldCommit($0, state) }) else { return false }
         let copies = DataCopies(configuration, progress, state)
         let reports = reports(copies)
         // A witness that follows this leader refuses its vote to the others.
