@@ -22,6 +22,7 @@ package struct LeaderRanking {
         case trapped
         /// Its state differs from that of most members.
         case differs
+        case restoring
         /// A write to its log is overdue.
         case stalled
         /// It has not yet reported whether it has caught up.

@@ -112,9 +112,12 @@ struct BalanceRules {
         }
         let leader = own.voter(isCutOff: isCutOff)
         let ranking = LeaderRanking(leader: leader, candidates: candidates, distances: distances)
-        var targets = hosts(ranking.best(of: candidates.filter { ranking.advantage(of: $0) != nil }))
+        func best(of voters: [LeaderRanking.Voter]) -> [Host] {
+            ranking.best(of: voters).compactMap { voter in others.first { $0.id == voter.id } }
+        }
+        var targets = best(of: candidates.filter { ranking.advantage(of: $0) != nil })
         if targets.isEmpty, !isCutOff {
-            let near = hosts(ranking.best(of: ranking.equals + [leader]))
+            let near = best(of: ranking.equals + [leader])
             // Hosts that the network rules out lead nothing, and would lower the mean below what the others can reach.
             let alike = candidates.count { $0.health == .sound && $0.isPermitted == leader.isPermitted }
             let share = near.count == alike ? share : Share(of: own, beside: near)
@@ -126,9 +129,5 @@ struct BalanceRules {
         own.leaderCount -= 1
         others[at].leaderCount += 1
         return chosen.id
-    }
-
-    private func hosts(_ voters: [LeaderRanking.Voter]) -> [Host] {
-        others.filter { host in voters.contains { $0.id == host.id } }
     }
 }

@@ -48,6 +48,10 @@ extension LeaderRules {
         return isLogKnown && peer.applied.hasReported ? nil : .unknown
     }
 
+    func isRestoring(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        if case .state? = servingLag(of: peer, state) { true } else { false }
+    }
+
     /// Whether the peer holds all but the latest entries. Under load a distant peer lacks everything that is on its way, so
     /// what was committed a second ago is enough.
     func isNearEnd(_ peer: Progress, _ state: borrowing NodeState) -> Bool {

@@ -25,7 +25,7 @@ extension LeaderRules {
         }
         let awaitsState =
             (refusal.code == .targetLags || refusal.code == .noSuccessor)
-            && applyingSuccessors(state).contains { request.target == nil || request.target == $0.peer }
+            && successors(state).contains { isRestoring($0, state) && request.target ?? $0.peer == $0.peer }
         if awaitsState, state.now < request.deadline {
             deferredTransfer = request
         } else {
@@ -92,7 +92,8 @@ extension LeaderRules {
     /// The target of a request that names none.
     private func defaultTarget(_ state: borrowing NodeState) -> NodeID? {
         fittestSuccessor(state) { peer in
-            state.membership.current?.preference(of: peer.peer) != .never && refusalOfCommands(by: peer, state) == nil
+            state.membership.current?.preference(of: peer.peer) != .never && !isRestoring(peer, state)
+                && refusalOfCommands(by: peer, state) == nil
         }
     }
 
@@ -146,40 +147,21 @@ extension LeaderRules {
 
     // MARK: Choosing a successor
 
-    /// The best of the wanted voters. For a leader that must go, one that should never lead is better than nobody.
+    /// The best of the wanted voters. For a leader that must go, even one that restores its state or should never lead is
+    /// better than nobody: an election would only add its timeout to the pause.
     func fittestSuccessor(_ state: borrowing NodeState, where isWanted: (Progress) -> Bool = { _ in true }) -> NodeID? {
         let ranking = ranking(state, where: isWanted)
-        return best(of: ranking.candidates, in: ranking)
+        return best(of: ranking.candidates, in: ranking)?.id
     }
 
-    /// The voters that could take over now.
+    /// The voters that could take over, at once or when their state machines have caught up.
     func successors(_ state: borrowing NodeState) -> [Progress] {
         progress.filter { peer in
-            peer.stream != nil && state.membership.current?.isVoter(peer.peer) == true && !peer.isWitness
-                && unfitness(toLead: peer, state) == nil
+            guard peer.stream != nil, state.membership.current?.isVoter(peer.peer) == true, !peer.isWitness else {
+                return false
+            }
+            return unfitness(toLead: peer, state).map { $0.code == .targetLags && isRestoring(peer, state) } ?? true
         }
-    }
-
-    /// The voters that could lead if their state machines were not behind.
-    private func applyingSuccessors(_ state: borrowing NodeState) -> [Progress] {
-        progress.filter { peer in
-            guard peer.stream != nil, state.membership.current?.isVoter(peer.peer) == true,
-                case .state? = servingLag(of: peer, state)
-            else { return false }
-            return unfitness(toLead: peer, state)?.code == .targetLags
-        }
-    }
-
-    /// The successor of a leader that must go while no voter can serve: the one that has applied the most. An election
-    /// would only add its timeout to the pause, and might choose a worse one.
-    func lastResortSuccessor(
-        _ state: borrowing NodeState, where isWanted: (Progress) -> Bool = { _ in true }
-    ) -> NodeID? {
-        let own = ownRank(state)
-        func order(_ peer: Progress) -> (Int, LogIndex, LogIndex) {
-            (rank(of: peer, beside: own, state).health.rawValue, peer.applied.lastApplied ?? 0, peer.matchIndex)
-        }
-        return applyingSuccessors(state).filter(isWanted).max { order($0) < order($1) }?.peer
     }
 
     // MARK: Completing a transfer
@@ -278,7 +260,7 @@ extension LeaderRules {
         {
             fail(waiting, &state, &effects)
         }
-        if transfer == nil, let target = fittestSuccessor(state) ?? lastResortSuccessor(state) {
+        if transfer == nil, let target = fittestSuccessor(state) {
             pass(to: target, .stopping, nil, state, &effects)
         }
         return transfer == nil ? .become(.stopped(nil)) : .stay

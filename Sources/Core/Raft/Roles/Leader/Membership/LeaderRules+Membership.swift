@@ -292,14 +292,11 @@ extension LeaderRules {
         else { return }
         let (now, timing) = (state.now, state.timing)
         let isPatient = stepDownDeadline - now > timing.electionTimeout.lowerBound - timing.heartbeatInterval
-        func isWanted(_ peer: Progress) -> Bool {
+        let canAnyServe = successors(state).contains { isResponsive($0, now, timing) && !isRestoring($0, state) }
+        let successor = fittestSuccessor(state) { peer in
             isResponsive(peer, now, timing) && (isPatient || peer.matchIndex == last)
+                && !(canAnyServe && isRestoring(peer, state))
         }
-        let canAnyServe = successors(state).contains { isResponsive($0, now, timing) }
-        let successor =
-            canAnyServe
-            ? fittestSuccessor(state, where: isWanted)
-            : lastResortSuccessor(state, where: isWanted)
         guard let successor, let at = position(of: successor), progress[at].matchIndex == last else { return }
         state.settings.reached(.leaverPassedOn)
         effects.info("term \(state.currentTerm): steps down in favour of node \(successor)")

@@ -13,30 +13,25 @@ extension LeaderRules {
         }
         if state.preference == .never { state.settings.reached(.neverLeaderLed) }
         let ranking = ranking(state)
-        var advantages: [NodeID: LeaderRanking.Criterion] = [:]
-        for voter in ranking.candidates {
-            guard let at = position(of: voter.id) else { continue }
+        var challengers: [LeaderRanking.Voter] = []
+        for at in progress.indices {
+            let since = progress[at].presence.outranksSince.take() ?? state.now
+            guard let voter = ranking.candidates.first(where: { $0.id == progress[at].peer }) else { continue }
             if voter.isWorse(than: ranking.leader) { progress[at].presence.worseAt = state.now }
-            guard let criterion = ranking.advantage(of: voter), voter.health != .untested,
+            guard let criterion = ranking.advantage(of: voter), servingLag(of: progress[at], state) == nil,
                 mayHandOver(to: progress[at], by: criterion, configuration, state)
             else { continue }
-            advantages[voter.id] = criterion
+            progress[at].presence.outranksSince = since
+            challengers.append(voter)
         }
-        for at in progress.indices {
-            let since = progress[at].presence.outranksSince ?? state.now
-            progress[at].presence.outranksSince = advantages[progress[at].peer] == nil ? nil : since
+        guard let target = best(of: challengers, in: ranking), let criterion = ranking.advantage(of: target) else {
+            return
         }
-        guard !advantages.isEmpty else { return }
         if configuration.policy.durableZones > 1 {
             survey.keepOpen(now: state.now, for: state.timing.electionTimeout.upperBound)
         }
-        let challengers = ranking.candidates.filter { advantages[$0.id] != nil }
-        let due = ranking.best(of: challengers).filter { voter in
-            guard let at = position(of: voter.id), let criterion = advantages[voter.id] else { return false }
-            return isDue(progress[at], criterion, ranking.leader.health, state) && isConfirmed(voter, criterion, state)
-        }
-        guard let target = best(of: due, in: ranking), let criterion = advantages[target] else { return }
-        pass(to: target, .outranked(criterion, ranking.leader.health), nil, state, &effects)
+        guard isDue(target, by: criterion, ranking.leader.health, state) else { return }
+        pass(to: target.id, .outranked(criterion, ranking.leader.health), nil, state, &effects)
     }
 
     private func mayHandOver(
@@ -66,55 +61,41 @@ extension LeaderRules {
         }
     }
 
-    /// Whether an advantage has lasted for long enough. No earlier fault makes these times longer.
+    /// Whether an advantage has lasted for long enough, and is certain. No earlier fault makes these times longer.
     private func isDue(
-        _ peer: Progress, _ criterion: LeaderRanking.Criterion, _ health: LeaderRanking.Health,
+        _ voter: LeaderRanking.Voter, by criterion: LeaderRanking.Criterion, _ health: LeaderRanking.Health,
         _ state: borrowing NodeState
     ) -> Bool {
-        let (settings, now) = (state.settings, state.now)
+        let (settings, now, timeout) = (state.settings, state.now, state.timing.electionTimeout)
+        // Followers notice later than this leader that a member is down, and may notice earlier that it is back.
+        let doubt = max(LinkWatch.longestDelay(state.timing), settings.maximumBackoff)
         let wait: Duration =
             switch criterion {
             case .commits: reconnectionTime(state)
             case .health where health == .slow || health == .lacksSnapshot:
-                max(settings.steadyInterval, state.timing.electionTimeout.upperBound)
-            case .links: linkDoubt(state) + settings.steadyInterval
+                max(settings.steadyInterval, timeout.upperBound)
+            case .links: doubt + settings.steadyInterval
             case .distance: settings.preferenceInterval
             case .health, .permission, .probation, .preference, .writes: .zero
             }
-        guard let since = peer.presence.outranksSince, now - since >= wait else { return false }
-        if criterion.isFault || criterion == .permission {
-            return leadership.failedAt.map { now - $0 >= state.timing.electionTimeout.upperBound * 3 } ?? true
-        }
-        return now - (leadership.failedAt ?? leadership.since) >= settings.preferenceInterval
-    }
-
-    /// Whether the advantage rests on facts: on a committed configuration, and on reports that have arrived and are newer
-    /// than what they are about.
-    private func isConfirmed(
-        _ voter: LeaderRanking.Voter, _ criterion: LeaderRanking.Criterion, _ state: borrowing NodeState
-    ) -> Bool {
-        if criterion == .commits { return true }
-        guard let at = position(of: voter.id), reachesEnough(progress[at], state) == true,
-            state.commitIndex >= openingIndex, state.isConfigurationCommitted,
-            state.membership.current?.isJoint == false
+        let earliest =
+            criterion.isFault || criterion == .permission
+            ? leadership.failedAt.map { $0 + timeout.upperBound * 3 } ?? now
+            : (leadership.failedAt ?? leadership.since) + settings.preferenceInterval
+        guard let at = position(of: voter.id), let since = progress[at].presence.outranksSince,
+            now >= max(since + wait, earliest)
         else { return false }
-        // An earlier release never reports its links, so the wait for the first report is limited.
-        let isEarly = state.now - leadership.since < state.timing.electionTimeout.lowerBound
-        if isEarly, progress[at].facts.missingPeers == nil, LinkWatch.peers(state) != nil { return false }
-        guard criterion == .links else { return true }
+        if criterion == .commits { return true }
         // A link may have healed, or the wait may have begun with the failure of another voter.
-        let voters = (state.membership.current?.voters ?? []).compactMap(position)
-        return voter.missedCount < voters.count { state.now - progress[$0].contact.answeredAt >= linkDoubt(state) }
+        let silentCount = countVoters(state) { now - $0.contact.answeredAt >= doubt }
+        return (criterion != .links || voter.missedCount < silentCount) && reachesEnough(progress[at], state) == true
+            && state.commitIndex >= openingIndex && state.isConfigurationCommitted
+            && state.membership.current?.isJoint == false
     }
 
     /// When a zone returns, others may notice it this much earlier than this leader.
     func reconnectionTime(_ state: borrowing NodeState) -> Duration {
         state.settings.maximumBackoff + state.timing.electionTimeout.upperBound
-    }
-
-    /// Followers notice later than this leader that a member is down, and may notice earlier that it is back.
-    private func linkDoubt(_ state: borrowing NodeState) -> Duration {
-        max(LinkWatch.longestDelay(state.timing), state.settings.maximumBackoff)
     }
 
     /// Begins a probation, unless the leadership ends because somebody has wished it.
@@ -123,8 +104,7 @@ extension LeaderRules {
         if let transfer, transfer.isSent, transfer.cause.criterion?.isFault != true { return }
         state.putOnProbation(state.me)
         // The tests of a follower are small, and may pass where a leader's entries have not.
-        let voters = (state.membership.current?.voters ?? []).compactMap(position)
-        state.failedLinkCount = UInt8(clamping: voters.count { progress[$0].presence.link.isFlapping })
+        state.failedLinkCount = UInt8(clamping: countVoters(state, where: \.presence.link.isFlapping))
         state.reach.noteStalled(stalledMembers(state), now: state.now)
     }
 }

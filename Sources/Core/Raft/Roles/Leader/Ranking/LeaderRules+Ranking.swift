@@ -8,18 +8,23 @@ extension LeaderRules {
         return LeaderRanking(leader: own, candidates: candidates, distances: distances(state))
     }
 
-    /// Of equal voters, the one with the most complete log takes over soonest.
-    func best(of voters: [LeaderRanking.Voter], in ranking: LeaderRanking) -> NodeID? {
-        let ids = ranking.best(of: voters).map(\.id)
-        return progress.filter { ids.contains($0.peer) }.max { $0.matchIndex < $1.matchIndex }?.peer
+    /// Of equal voters, the one that has come furthest takes over soonest.
+    func best(of voters: [LeaderRanking.Voter], in ranking: LeaderRanking) -> LeaderRanking.Voter? {
+        func reach(of voter: LeaderRanking.Voter) -> LogIndex {
+            guard let at = position(of: voter.id) else { return 0 }
+            return voter.health == .restoring ? progress[at].applied.lastApplied ?? 0 : progress[at].matchIndex
+        }
+        return ranking.best(of: voters).max { reach(of: $0) < reach(of: $1) }
+    }
+
+    func countVoters(_ state: borrowing NodeState, where counts: (Progress) -> Bool) -> Int {
+        progress.count { state.membership.current?.isVoter($0.peer) == true && counts($0) }
     }
 
     func ownRank(_ state: borrowing NodeState) -> LeaderRanking.Voter {
         var own = placed(state.me, state)
         own.canCommit = canCommit(state)
-        own.missedCount = (state.membership.current?.voters ?? []).compactMap(position).count { at in
-            progress[at].presence.link.isFlapping || !isInContact(progress[at].peer, state)
-        }
+        own.missedCount = countVoters(state) { $0.presence.link.isFlapping || !isInContact($0.peer, state) }
         if state.logShortage != nil {
             own.health = state.room.ofDisk == nil ? .trapped : .full
         } else if isOutvoted(state.me, state) {
@@ -45,6 +50,9 @@ extension LeaderRules {
         voter.isOnProbation = isOnProbation(peer, state) || state.settings.environment.share?.avoids(peer.peer) == true
         if peer.facts.refusesCommands {
             voter.health = peer.facts.isFull == true ? .full : .trapped
+        } else if isRestoring(peer, state) {
+            // No wish outweighs how soon it can serve.
+            (voter.health, voter.isPermitted, voter.isPreferred) = (.restoring, true, false)
         } else if peer.facts.writeTime > state.longestWrite {
             voter.health = .stalled
         } else if servingLag(of: peer, state) != nil {

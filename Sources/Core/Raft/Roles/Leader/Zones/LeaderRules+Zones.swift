@@ -46,10 +46,13 @@ extension LeaderRules {
         return copies.suffice { !copies.isAbsent($0) }
     }
 
-    /// Whether a peer reaches enough members for an election and for the copies of a write; nil while the survey may still
+    /// Whether a peer reaches enough members for an election and for the copies of a write; nil while its reports may still
     /// tell.
     func reachesEnough(_ peer: Progress, _ state: borrowing NodeState) -> Bool? {
         guard !lacksMajority(peer, state), let configuration = state.membership.current else { return false }
+        // An earlier release never reports its links, so the wait for the first report is limited.
+        let isEarly = state.now - leadership.since < state.timing.electionTimeout.lowerBound
+        if isEarly, peer.facts.missingPeers == nil, LinkWatch.peers(state) != nil { return nil }
         guard configuration.policy.durableZones > 1 else { return true }
         let reached = survey.reports[peer.peer]
         if let reached, DataCopies(configuration, progress, state).suffice(reached.contains) { return true }
@@ -61,7 +64,8 @@ extension LeaderRules {
     func couldCommit(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
         guard let configuration = state.membership.current else { return false }
         let copies = DataCopies(configuration, progress, state)
-        return !copies.isAbsent(peer.peer) && reports(copies)[peer.peer].map { copies.suffice($0.contains) } == true
+        return !copies.isAbsent(peer.peer) && servingLag(of: peer, state) == nil
+            && reports(copies)[peer.peer].map { copies.suffice($0.contains) } == true
     }
 
     /// Whom each follower reaches, without the members that would store nothing for any leader.
