@@ -120,7 +120,8 @@ final class ConnectionPool: Sendable {
                 case nil: throw RPCStatus(.cancelled, "the client is closed", wasSent: false)
                 }
             }
-            let pending = dials.filter(\.isPending)
+            // An attempt that has ended since `results` were read must end the wait too.
+            let pending = dials.indices.filter { $0 >= results.count || results[$0] == nil }.map { dials[$0] }
             guard !pending.isEmpty else { continue }
             let change = SharedAttempt<Bool>(on: executor)
             for dial in pending { dial.attempt?.whenEnded { change.end(true) } }
