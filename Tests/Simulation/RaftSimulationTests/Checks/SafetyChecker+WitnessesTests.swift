@@ -129,8 +129,10 @@ struct SafetyCheckerWitnessesTests {
     func standIn() throws {
         for (time, invariant) in [(100_000_000, "I36"), (1_000_000_000, nil)] as [(Int64, String?)] {
             let (checker, status) = (Self.checker(try Self.members()), try Self.leader())
+            // A run begins at one second. Before that, every node counts as paused.
+            checker.watchTime { 1_000_000_000 }
             checker.watchAnswers(to: status, pausedUntil: 0)
-            checker.watchTime { time }
+            checker.watchTime { 1_000_000_000 + time }
             checker.checkDataCopies(of: 2, heldBy: [1, 3], by: status)
             #expect(checker.violation?.invariant == invariant)
         }

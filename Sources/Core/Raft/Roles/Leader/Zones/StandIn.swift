@@ -1,7 +1,8 @@
 /// Lets a witness go on standing in for a voter that has been absent, until that voter is near the end of the log.
 ///
 /// The voter catches up in rounds, as a new server does (dissertation §4.2.1). A round ends when it holds what was
-/// committed at the round's start. It is near the end after a round that took at most an election timeout.
+/// committed at the round's start. It is near the end after a round that took at most an election timeout, or
+/// after ten rounds, because a slow disk never gets that near.
 ///
 /// Steady load could keep it behind for ever, and every write on too few disks. So the leader commits only half as many
 /// bytes as the voter stores meanwhile. Beyond that, writes wait for the voter's next acknowledgement.
@@ -9,7 +10,9 @@ struct StandIn: Sendable {
     private struct Round {
         let end: LogIndex
         let beganAt: Instant
+        let number: Int
     }
+    private static let maximumRounds = 10
     /// Nil while the voter is absent.
     private var round: Round?
     /// How many more bytes may be committed without the voter. One commit can take it below zero.
@@ -43,9 +46,10 @@ struct StandIn: Sendable {
         if index >= commitIndex { return true }
         if let round {
             guard index >= round.end else { return false }
-            if state.now - round.beganAt <= state.timing.electionTimeout.lowerBound { return true }
+            let isShort = state.now - round.beganAt <= state.timing.electionTimeout.lowerBound
+            if isShort || round.number == Self.maximumRounds { return true }
         }
-        round = Round(end: commitIndex, beganAt: state.now)
+        round = Round(end: commitIndex, beganAt: state.now, number: (round?.number ?? 0) + 1)
         return false
     }
 }
