@@ -240,7 +240,7 @@ extension Simulation {
                 let wanted = voters.filter { isWanted(rank($0)) }.map(\.id)
                 return (leader(of: core)?.node?.status.peers ?? []).contains { peer in
                     wanted.contains(peer.id)
-                        && (peer.wouldLeadWorse || peer.declinesLeadership || peer.probationEnd != nil)
+                        && (peer.wouldLeadWorse || peer.probationEnd != nil)
                 }
             }
             // The leader may hear only later that a voter is on probation, if that has just come back.

@@ -139,6 +139,8 @@ public struct NodeStatus: Sendable {
         return configuration.isJoint ? "the voters are changing" : nil
     }
 
+    package func peersOnProbation(now: Instant) -> [NodeID] { peers.filter { $0.probationEnd ?? now > now }.map(\.id) }
+
     /// Clears the fields that only a leader sets.
     mutating func endLeadership() {
         if !peers.isEmpty { peers = [] }
@@ -240,9 +242,7 @@ public struct PeerStatus: Sendable, Hashable {
     public var stall: String?
     /// Whether the peer has a fault that the leader lacks; see ``LeaderRanking``.
     package var wouldLeadWorse = false
-    /// Whether the peer says that it is on probation.
-    package var declinesLeadership = false
-    /// The end of a probation that this leader has begun, by its clock.
+    /// Until when the peer counts as on probation, by this leader's clock. It is a time because a resting group's status stays.
     package var probationEnd: Instant?
 
     init(_ progress: Progress, last: LogIndex, now: Instant) {

@@ -25,9 +25,8 @@ package struct Probations<Subject: Hashable & Sendable>: Sendable {
 
 extension NodeState {
     /// Notes that a member, which may be this node, has lost the leadership through a fault.
-    mutating func putOnProbation(_ member: NodeID) {
-        probations.begin(member, now: now, first: min(.seconds(60), settings.steadyInterval * 12))
-    }
+    mutating func putOnProbation(_ member: NodeID) { probations.begin(member, now: now, first: firstProbation) }
 
+    var firstProbation: Duration { min(.seconds(60), settings.steadyInterval * 12) }
     var isOnProbation: Bool { probations.end(of: me, now: now) != nil }
 }

@@ -47,8 +47,13 @@ struct LinkWatch: Sendable {
     /// How long a member may be silent before the leader reports its link as broken.
     static func patience(_ timing: ClusterTiming) -> Duration { max(silenceLimit, timing.electionTimeout.upperBound) }
 
+    /// A silence that is a failure of the link. A lossy link lengthens the election timeout, so that must not count here.
+    static func failure(_ timing: ClusterTiming) -> Duration { max(silenceLimit, timing.heartbeatInterval * 2) }
+
     /// How long a broken link can still count as working.
-    static func longestDelay(_ timing: ClusterTiming) -> Duration { patience(timing) + interval * 2 }
+    static func longestDelay(_ timing: ClusterTiming) -> Duration {
+        failure(timing) + max(interval, timing.heartbeatInterval) * 2
+    }
 
     /// Nil while no link is watched.
     var links: MemberLinks? {

@@ -16,7 +16,7 @@ extension LeaderRules {
             let isLate = state.now - peer.presence.advancedAt > state.timing.heartbeatInterval + state.longestWrite / 4
             if !holdsAll, isSilent || isLate { progress[at].presence.stalledAt = state.now }
             progress[at].presence.link.note(
-                isSilent: state.now - peer.contact.answeredAt >= LinkWatch.patience(state.timing), now: state.now,
+                isSilent: state.now - peer.contact.answeredAt >= LinkWatch.failure(state.timing), now: state.now,
                 memory: state.settings.steadyInterval * 2)
             if holdsAll || isSilent { progress[at].presence.restart(now: state.now) }
             progress[at].presence.cutOffSince =
@@ -35,7 +35,8 @@ extension LeaderRules {
         }
         return age > limit * 4
             || progress.contains { peer in
-                configuration.isVoter(peer.peer) && peer.presence.stalledAt.map { now - $0 >= limit } ?? true
+                configuration.isVoter(peer.peer) && !peer.isWitness && peer.standIn == nil
+                    && peer.presence.stalledAt.map { now - $0 >= limit } ?? true
                     && (peer.presence.storedIndex >= last || now - peer.presence.advancedAt < limit / 2)
             }
     }
@@ -124,8 +125,8 @@ extension LeaderRules {
                 shown.incompatibility = state.membership.current.flatMap { incompatibility(of: peer, $0) }
             }
             shown.wouldLeadWorse = rank(of: peer, beside: own, state).isWorse(than: own)
-            shown.declinesLeadership = peer.facts.declinesLeadership
-            shown.probationEnd = state.probations.end(of: peer.peer, now: state.now)
+            let declined = peer.facts.declinesLeadership ? state.now + state.firstProbation : nil
+            shown.probationEnd = state.probations.end(of: peer.peer, now: state.now) ?? declined
             return shown
         }
         if let configuration = state.membership.current {

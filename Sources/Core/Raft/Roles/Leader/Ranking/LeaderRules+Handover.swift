@@ -9,7 +9,7 @@ extension LeaderRules {
             membershipWork.stepDownDeadline == nil
         else { return }
         if let period = state.settings.followsWritesAfter {
-            origins.advance(to: state.now, last: state.log.last.index, period: period, configuration)
+            origins.advance(to: state.now, last: state.log.last.index, leader: state.me, period: period, configuration)
         }
         if state.preference == .never { state.settings.reached(.neverLeaderLed) }
         let ranking = ranking(state)
@@ -46,7 +46,10 @@ extension LeaderRules {
         guard peer.contact.roundTrip.shortest ?? .zero <= state.timing.electionTimeout.lowerBound / 2 else {
             return false
         }
-        if criterion.isFault || criterion == .permission { return true }
+        if criterion.isFault { return true }
+        // A few large entries may take longer than a transfer, during which writes wait.
+        guard peer.matchIndex >= rounds.commitIndex(at: state.now - Self.toleratedLag) ?? 0 else { return false }
+        if criterion == .permission { return true }
         // A wish moves the leadership only to a voter that would keep it.
         let wasWorse = peer.presence.worseAt.map { state.now - $0 < state.settings.steadyInterval } ?? false
         guard peer.contact.isSteady(state), !wasWorse else { return false }

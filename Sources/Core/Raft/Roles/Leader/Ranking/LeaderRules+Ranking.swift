@@ -46,7 +46,8 @@ extension LeaderRules {
         voter.canCommit = own.canCommit ? reachesEnough(peer, state) != false : couldCommit(peer, state)
         voter.missedCount = peer.facts.missingPeers.map { voters.count(where: $0.contains) } ?? own.missedCount
         // Otherwise two voters whose large messages do not reach a third would each think the other better.
-        voter.missedCount = max(voter.missedCount, min(peer.facts.failedLinkCount, own.missedCount))
+        let flappingCount = countVoters(state, where: \.presence.link.isFlapping)
+        voter.missedCount = max(voter.missedCount, min(peer.facts.failedLinkCount, flappingCount))
         voter.isOnProbation = isOnProbation(peer, state) || state.settings.environment.share?.avoids(peer.peer) == true
         if peer.facts.refusesCommands {
             voter.health = peer.facts.isFull == true ? .full : .trapped

@@ -17,11 +17,15 @@ struct WriteOrigins: Sendable {
 
     mutating func note(_ count: UInt32, near member: NodeID) { counts[member]? &+= UInt64(count) }
 
-    /// Ends the window if it is over. Every entry of the log counts as a write, whether or not its origin is known.
-    mutating func advance(to now: Instant, last: LogIndex, period: Duration, _ configuration: ClusterConfiguration) {
+    /// Ends the window if it is over. Every entry that is not known to come from elsewhere counts for the leader.
+    mutating func advance(
+        to now: Instant, last: LogIndex, leader: NodeID, period: Duration, _ configuration: ClusterConfiguration
+    ) {
         if let start = windowStart {
             guard now - start.at >= period / Self.windowCount else { return }
             let total = UInt64(last.distance(above: start.last))
+            let unknown = total - min(total, counts.values.reduce(0, &+))
+            counts[leader]? &+= unknown
             let zone = configuration.zones.first { zone in
                 let sum = counts.reduce(UInt64(0)) { configuration.zone(of: $1.key) == zone ? $0 &+ $1.value : $0 }
                 return total >= Self.leastWrites && sum >= total - total / 3

@@ -34,8 +34,11 @@ extension LeaderRules {
         var measured: [Duration] = []
         var pause = state.pauses.longestMilliseconds(now: state.now)
         for voter in configuration.voters where voter != state.me {
-            // A voter that is down has no part in this: its last answers may have been slow for the same reason.
-            guard let at = position(of: voter), isInContact(voter, state) else { continue }
+            // A voter that is down has no part in this: its last answers may have been slow for the same reason. Nor has
+            // one whose link flaps.
+            guard let at = position(of: voter), isInContact(voter, state), !progress[at].presence.link.isFlapping else {
+                continue
+            }
             // One that has just come may be far away.
             guard let longest = progress[at].contact.roundTrip.longest else { return old }
             measured.append(longest)

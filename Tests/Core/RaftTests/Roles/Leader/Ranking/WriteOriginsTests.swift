@@ -20,13 +20,13 @@ struct WriteOriginsTests {
     private func zones(after windows: [[NodeID: UInt32]], total: Int = 90) throws -> [String?] {
         let configuration = try Self.configuration()
         var (origins, now, last) = (WriteOrigins(), Instant.zero, LogIndex(1))
-        origins.advance(to: now, last: last, period: .seconds(30), configuration)
+        origins.advance(to: now, last: last, leader: 1, period: .seconds(30), configuration)
         return windows.map { writes in
             for (member, count) in writes { origins.note(count, near: member) }
             last = last.advanced(by: total)
             for _ in 0..<2 {
                 now += .seconds(5)
-                origins.advance(to: now, last: last, period: .seconds(30), configuration)
+                origins.advance(to: now, last: last, leader: 1, period: .seconds(30), configuration)
             }
             return origins.busiestZone
         }
@@ -38,9 +38,14 @@ struct WriteOriginsTests {
         #expect(try zones(after: Array(repeating: [2: 30, 3: 30], count: 3)) == [nil, nil, "b"])
     }
 
+    @Test("Writes of no known member count for the leader's zone", arguments: [[:], [9: 90]] as [[NodeID: UInt32]])
+    func own(writes: [NodeID: UInt32]) throws {
+        #expect(try zones(after: [writes, writes, writes]) == [nil, nil, "a"])
+    }
+
     @Test(
-        "Smaller shares and unknown members count for nothing",
-        arguments: [[4: 59], [2: 45, 4: 45], [9: 90]] as [[NodeID: UInt32]])
+        "Smaller shares make no zone the busiest",
+        arguments: [[4: 59], [2: 45, 4: 45]] as [[NodeID: UInt32]])
     func none(writes: [NodeID: UInt32]) throws {
         #expect(try zones(after: Array(repeating: writes, count: 6)).allSatisfy { $0 == nil })
     }
