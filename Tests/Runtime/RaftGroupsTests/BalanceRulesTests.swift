@@ -69,6 +69,30 @@ struct BalanceRulesTests {
         }
     }
 
+    /// The successor of host 2 after these links of host 3 or 1 have healed. Host 1 leads nothing.
+    private func successorAfterHealing(
+        _ broken: [NodeID: [NodeID]], leaderZones: Set<String> = [], doubted: NodeID? = nil
+    ) -> NodeID? {
+        var sound = beats(thirdAt: 10, leaderCounts: [0, 6, 6])
+        sound[1]?.zone = "home"
+        var (links, faulty) = (LinkHistory(), sound)
+        for (host, unreachable) in broken { faulty[host]?.unreachable = unreachable }
+        for beats in [faulty, sound] { links.note(HostLinks(beats), now: .zero, patience: .zero) }
+        var hosts = sound.sorted { $0.key < $1.key }.map { BalanceRules.Host($0, $1, leaderZones: leaderZones) }
+        for at in hosts.indices { hosts[at].isDoubted = hosts[at].id == doubted }
+        let own = hosts.remove(at: 1)
+        var rules = BalanceRules(own: own, others: hosts, links: links, balances: true)
+        return rules.successor(among: [1, 3], unwell: [], onProbation: [], voters: [1, 2, 3])
+    }
+
+    @Test("A probation holds back the balancing towards the suspect only, and not the return to the zones for leaders")
+    func suspects() {
+        #expect(successorAfterHealing([1: [3]]) == nil)
+        #expect(successorAfterHealing([:], doubted: 1) == nil)
+        #expect(successorAfterHealing([3: [1, 2]]) == 1)
+        #expect(successorAfterHealing([1: [3]], leaderZones: ["home"], doubted: 1) == 1)
+    }
+
     @Test("A longer round trip counts once it has lasted for a whole period")
     func longerRoute() {
         var shortest = ShortestRoundTrip()

@@ -43,7 +43,8 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
         var rules = BalanceRules(
             own: .init(id, leaving, leaderZones: []), others: others, links: links, balances: false)
         for node in names.sorted().compactMap({ replicas[$0]?.node }) {
-            guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0) : nil }) else {
+            guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0, now: loop.now) : nil })
+            else {
                 continue
             }
             node.leadership.transfer(to: successor) { _ in }
@@ -53,17 +54,23 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
     /// - Parameter isDue: whether to even out the leaders now. A host that is draining does not wait for that.
     func balance(_ leading: [Replica<Machine>], links: LinkHistory, isDue: Bool) {
         let isUrgent = connections.beat.isDraining
-        let others = possibleLeaders { connections.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
+        guard !connections.throttle.hasBacklog, isUrgent || isDue else { return }
+        let nodes = leading.sortedByName().compactMap(\.node)
+        var others = possibleLeaders { connections.isCalled(by: $0.id) && (isUrgent || $0.avoidedUntil <= loop.now) }
+        let doubted = Set(nodes.flatMap { node in node.withStatus { $0.peersOnProbation(now: loop.now) } })
+        for at in others.indices { others[at].isDoubted = doubted.contains(others[at].id) }
         var rules = BalanceRules(
             own: .init(id, connections.beat, leaderZones: settings.leaderZones), others: others, links: links,
             balances: settings.balancesLeaders)
-        guard rules.mayGive, !connections.throttle.hasBacklog, isUrgent || isDue else { return }
-        let nodes = leading.sortedByName().compactMap(\.node)
+        guard rules.mayGive else { return }
         var left = Self.maximumTransferCount
         // Groups that rest go first, because their callers notice nothing.
         for isResting in [true, false] {
             for node in nodes where left > 0 {
-                guard let successor = node.withStatus({ $0.isResting == isResting ? rules.successor(in: $0) : nil })
+                guard
+                    let successor = node.withStatus({
+                        $0.isResting == isResting ? rules.successor(in: $0, now: loop.now) : nil
+                    })
                 else { continue }
                 left -= 1
                 connections.throttled(.transferringLeadership) {

@@ -11,6 +11,8 @@ struct BalanceRules {
         let rank: Int
         var leaderCount: Int
         let unreachable: [NodeID]
+        /// Whether it is on probation in some group. Its disk or its process is probably the cause, so that counts for all.
+        var isDoubted = false
 
         init(_ id: NodeID, _ beat: HostBeat, leaderZones: Set<String>) {
             self.id = id
@@ -77,7 +79,7 @@ struct BalanceRules {
     }
 
     /// The host that should lead a group that this one leads; nil to keep it. Counts the group as handed over.
-    mutating func successor(in status: NodeStatus) -> NodeID? {
+    mutating func successor(in status: NodeStatus, now: Instant) -> NodeID? {
         guard mayGive, let configuration = status.configuration, !configuration.isJoint, status.transfer == nil else {
             return nil
         }
@@ -92,8 +94,8 @@ struct BalanceRules {
                 && electable.contains($0.id)
         }
         let unwell = able.filter { $0.wouldLeadWorse || $0.stall != nil }.map(\.id) + status.differingMembers
-        let doubted = able.filter { $0.probationEnd ?? .zero > links.now }.map(\.id)
-        return successor(among: able.map(\.id), unwell: unwell, onProbation: doubted, voters: voters)
+        return successor(
+            among: able.map(\.id), unwell: unwell, onProbation: status.peersOnProbation(now: now), voters: voters)
     }
 
     /// - Parameter unwell: the members that would pass the leadership on again, because of their disk or their state.
@@ -107,7 +109,9 @@ struct BalanceRules {
         let candidates = others.filter { able.contains($0.id) && voters.contains($0.id) }.map { host in
             var voter = host.voter(isCutOff: links.current.broken.separates(host.id, fromAnyOf: voters))
             if unwell.contains(host.id), voter.health == .sound { voter.health = .slow }
-            voter.isOnProbation = onProbation.contains(host.id) || links.healed.separates(host.id, fromAnyOf: voters)
+            // Neither keeps a group out of the zones for leaders, because no link would move it away again.
+            let isDoubted = host.isDoubted || links.healedCount(host.id, voters) > links.healedCount(own.id, voters)
+            voter.isOnProbation = onProbation.contains(host.id) || isDoubted && host.rank == own.rank
             return voter
         }
         let leader = own.voter(isCutOff: isCutOff)

@@ -8,7 +8,6 @@ internal import Raft
 /// With the default timeouts, leaders leave a host after one of its links has been broken for 4 s, if another host has
 /// all its links. They return once the link has passed its probation.
 struct LinkHistory {
-    private(set) var now = Instant.zero
     private(set) var current = HostLinks([:])
     /// The links that have been broken for too long for a host that stops or starts.
     private(set) var lasting: Set<BrokenLink> = []
@@ -17,8 +16,10 @@ struct LinkHistory {
     private var brokenSince: [BrokenLink: Instant] = [:]
     private var probations = Probations<BrokenLink>()
 
+    func healedCount(_ host: NodeID, _ voters: [NodeID]) -> Int { healed.peers(of: host).count(where: voters.contains) }
+
     mutating func note(_ links: HostLinks, now: Instant, patience: Duration) {
-        (current, self.now) = (links, now)
+        current = links
         brokenSince = Dictionary(uniqueKeysWithValues: links.broken.map { ($0, brokenSince[$0] ?? now) })
         lasting = Set(brokenSince.filter { now - $0.value >= patience }.keys)
         for link in lasting { probations.begin(link, now: now) }
