@@ -79,6 +79,14 @@ package struct ReleaseCheck: Sendable {
         }
     }
 
+    /// Takes ``accept()`` back after a start that was refused, so that the next program is compared with one that has run.
+    func withdraw() {
+        guard let earlier, earlier != encoded else { return }
+        do { try settings.releaseFile.write(earlier) } catch {
+            warn("cannot restore the record of the last program that has run: \(error.message)")
+        }
+    }
+
     private func compareOutlines(hasData: Bool, hosts: [NodeID: [UInt8]]) throws(RaftError) {
         try judge(outline.flaws(after: earlier, hasData: hasData), "this program has a fault", remedy: "Correct it")
         let remedy =

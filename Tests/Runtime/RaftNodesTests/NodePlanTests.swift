@@ -1,4 +1,5 @@
 import ArgumentParser
+import Foundation
 import RaftCommandLine
 import RaftEmbeddedNode
 import RaftStorage
@@ -80,6 +81,28 @@ struct NodePlanTests {
     func ownCommand() throws {
         #expect(try NodeCommand<Tally>.parseAsRoot(["dev"]) is Tally.Dev)
         #expect(try NodeCommand<Tally>.parseAsRoot(["serve"]) is ServeCommand<ServedMember<Tally>>)
+    }
+
+    @Test("A release that is refused at its start leaves the record of the last one, and marks no directory")
+    func refusedRollback() async throws {
+        let directory = try TemporaryDirectory()
+        let address = "127.0.0.1:\(try Ports.free(1)[0])"
+        let layout = try DevLayout.make(directory.file("cluster"), addresses: [address])
+        func open(version: UInt32, _ flags: [String] = []) async throws -> RaftNodeService<Tally> {
+            let web = try Web.parse(layout.serveArguments(1, data: layout.data(1)).dropFirst() + flags)
+            return try await RaftNodeService(machine: Tally(), flags: web.flags) { $1.applicationVersion = version }
+        }
+        let raft = try await open(version: 2, ["--bootstrap", "--members", "1=\(address)"])
+        try await withThrowingTaskGroup(of: Void.self) { tasks in
+            tasks.addTask { try await raft.run() }
+            defer { tasks.cancelAll() }
+            try await raft.node.until { $0.applicationVersion == 2 }
+        }
+        let (record, mark) = (layout.data(1) + "/release", ProgramMark(in: layout.data(1)))
+        let recorded = try #require(FileManager.default.contents(atPath: record))
+        mark.remove()
+        await #expect(throws: RaftError.self) { try await open(version: 1).run() }
+        #expect(FileManager.default.contents(atPath: record) == recorded && mark.machine == nil)
     }
 
     @Test("A program with its own main gets a node from the flags, reads its settings back, and serves clients")

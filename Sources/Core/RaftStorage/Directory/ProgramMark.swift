@@ -16,6 +16,8 @@ package struct ProgramMark {
         if machine != name { try fileSystem.replace(path, with: Array((name + "\n").utf8)) }
     }
 
+    package func remove() { try? fileSystem.remove(path) }
+
     package func refuseServer() throws(RaftError) {
         guard let machine else { return }
         throw RaftError(

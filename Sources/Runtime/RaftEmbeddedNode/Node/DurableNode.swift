@@ -8,11 +8,15 @@ package final class DurableNode<Node: ServingNode>: Sendable {
     private let server: NodeServer
     private let member: NodeServer.Member<Machine>
     private let rules: ClientRules<Node.Served>
+    /// Takes back what `open` has recorded about the program.
+    private let withdraw: @Sendable () -> Void
 
     private init(
-        _ node: Node, _ server: NodeServer, _ member: NodeServer.Member<Machine>, _ rules: ClientRules<Node.Served>
+        _ node: Node, _ server: NodeServer, _ member: NodeServer.Member<Machine>, _ rules: ClientRules<Node.Served>,
+        withdraw: @escaping @Sendable () -> Void
     ) {
         (self.node, self.server, self.member, self.rules) = (node, server, member, rules)
+        self.withdraw = withdraw
     }
 
     /// Opens everything, and starts nothing yet. After an error all that was opened is closed again.
@@ -27,6 +31,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
             nonisolated(unsafe) let machine = machine  // As above; Swift 6.2 forgets it in a closure.
             return machine
         }
+        var withdraw: @Sendable () -> Void = {}
         do throws(RaftError) {
             var checked = server.checkingReplay(StateFingerprint.of)
             if !(Machine.self is WitnessMachine.Type) {
@@ -34,7 +39,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
                 try check.run(
                     on: server.storedReplicas(machine, checked), hasData: server.recovered.last != .zero, logger: logger
                 )
-                check.accept()
+                withdraw = record(check, in: settings.directory)
                 checked.environment.firstVersions = check.outline.firstVersions
             }
             var made: NodeServer.Member<Machine>?
@@ -46,10 +51,23 @@ package final class DurableNode<Node: ServingNode>: Sendable {
                 return member.node
             }
             guard let made else { throw RaftError(.invariantViolated, "no node was made") }
-            return DurableNode(node, server, made, rules)
+            return DurableNode(node, server, made, rules, withdraw: withdraw)
         } catch {
+            withdraw()
             await server.close()
             throw error
+        }
+    }
+
+    /// Records which program owns the directory, and returns how to take that back.
+    private static func record(_ check: ReleaseCheck, in directory: String) -> @Sendable () -> Void {
+        let wasMarked = ProgramMark(in: directory).machine != nil
+        // On a full disk the node must start all the same; `raft` can also tell by the data.
+        try? ProgramMark(in: directory).leave("\(Node.Served.self)")
+        check.accept()
+        return {
+            check.withdraw()
+            if !wasMarked { ProgramMark(in: directory).remove() }
         }
     }
 
@@ -74,8 +92,6 @@ package final class DurableNode<Node: ServingNode>: Sendable {
                 }, machine: machine)
         }
         let server = try await NodeServer.open(settings, Rejoiner(settings, logger: logger), logger: logger)
-        // On a full disk the node must start all the same; `raft` can also tell by the data.
-        if !settings.node.environment.isWitness { try? ProgramMark(in: settings.directory).leave("\(Served.self)") }
         if !Machine.makesSnapshots {
             logger.warning(
                 "\(Served.self) makes no snapshots: the log in \(server.shared.directory.path) grows for ever, and each start applies all of it. Make \(Served.self) Codable and Sendable, or give it makesSnapshots, snapshot() and restore(_:through:)"
@@ -107,6 +123,8 @@ package final class DurableNode<Node: ServingNode>: Sendable {
 
     /// Closes everything after an error, and lets the next start rejoin if damage has ended the node.
     package func closeAfterFailure() async throws(RaftError) {
+        // The start itself may be refused, for example for a version that the cluster has left behind.
+        if node.raft.status.incarnation.rawValue == 0 { withdraw() }
         await close()
         let status = node.raft.status
         guard let reason = status.stopReason else { return }
