@@ -7,10 +7,12 @@
 @_exported public import struct ArgumentParser.Argument
 @_exported public import protocol ArgumentParser.AsyncParsableCommand
 @_exported public import struct ArgumentParser.CommandConfiguration
+@_exported public import struct ArgumentParser.ExitCode
 @_exported public import struct ArgumentParser.Flag
 @_exported public import struct ArgumentParser.Option
 @_exported public import struct ArgumentParser.OptionGroup
 @_exported public import protocol ArgumentParser.ParsableCommand
+@_exported public import struct ArgumentParser.ValidationError
 @_exported public import struct RaftEmbeddedNode.ClientRules
 @_exported public import class RaftEmbeddedNode.ClusterClient
 @_exported public import struct RaftEmbeddedNode.InitialMembers

@@ -25,7 +25,8 @@ public protocol NodeProgram: StateMachine {
     /// is called `serve` or `dev` replaces ours.
     static var commands: [any ParsableCommand.Type] { get }
 
-    /// Changes the defaults of a node, such as what its clients may do. Flags and variables have precedence.
+    /// Changes the defaults of a node, such as what its clients may do. Flags and variables have precedence, but a
+    /// variable of 0 does not turn a switch off.
     ///
     /// `--backup` replaces all your settings for backups, and `--peer-listen` all those of the listener for members.
     static func configure(options: inout NodeOptions<Self>, node: inout Configuration)

@@ -11,7 +11,8 @@ extension RaftNodeService {
     /// try await ServiceGroup(services: [raft, web], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger).run()
     /// ```
     ///
-    /// The service reports its start to systemd. The log and the signals are the program's, so `RAFT_LOG_LEVEL`,
+    /// The service reports its start to systemd, and reloads on SIGHUP unless `changesProcess` is false. The log and the other
+    /// signals are the program's, so `RAFT_LOG_LEVEL`,
     /// `RAFT_LOG_FORMAT` and `RAFT_STOP_ON_EOF` do not apply. `RAFT_WITNESS=1` needs a `WitnessMachine`.
     ///
     /// - Parameters:
@@ -30,8 +31,12 @@ extension RaftNodeService {
         for warning in SettingValues.misspelled(Console.variableNames, for: .program, program: nil) {
             logger.warning("\(warning)")
         }
-        try await self.init(plan.serve.process, machine: machine, plan.clients, logger: logger) {
+        // The unit of a bundle reloads by this signal, and systemd does not restart a process that has died of it.
+        let signals = plan.serve.process.changesProcess ? Signals([.hangUp]) : nil
+        try await self.init(plan.serve.process, machine: machine, plan.clients, logger: logger) { durable in
             Systemd.reportStart(logger: logger)
+            guard let signals else { return }
+            for await _ in signals.events { durable.reload("SIGHUP") }
         }
     }
 

@@ -41,6 +41,10 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
                 durable.reload(cause)
             } untilReady: { timeout in
                 try await describeLeader(of: node, within: timeout)
+            } onOverdue: {
+                // Only a new process can replace a node that has ended. One that still runs will probably be killed.
+                if node.status.role == .stopped { Console.leave(1) }
+                node.leadership.transfer(to: nil) { _ in }
             }
             try await process.serve(served)
         }

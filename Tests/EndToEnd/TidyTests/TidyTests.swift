@@ -141,10 +141,13 @@ struct TidyTests {
     }
 
     /// This also covers the tables that no listener shows, such as those of a host's groups. RaftEtcd speaks etcd's protocol.
+    /// The methods of `ProgramCalls` only label metrics.
     @Test("Methods come only from the generated tables")
     func undeclaredMethods() {
         for file in Self.sources
-        where !file.path.contains("/Generated/") && !file.path.hasPrefix("Sources/KeyValue/RaftEtcd/") {
+        where !file.path.contains("/Generated/") && !file.path.hasPrefix("Sources/KeyValue/RaftEtcd/")
+            && !file.path.hasSuffix("/ProgramCalls.swift")
+        {
             for (number, text) in file.code where Self.holds(text, "Method(") {
                 breach(file.path, number, "a method is made by hand", cure: "Declare it in Protos/services.")
             }

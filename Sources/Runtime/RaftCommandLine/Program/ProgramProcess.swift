@@ -19,16 +19,19 @@ package struct ProgramProcess: Sendable {
         let untilReady: @Sendable (Duration) async throws -> String
         /// Called before `work` is cancelled.
         let beginStop: @Sendable () -> Void
+        /// Called if `work` ignores that.
+        let onOverdue: @Sendable () -> Void
 
         package init(
             work: @escaping @Sendable () async throws -> Void, reload: @escaping @Sendable (_ cause: String) -> Void,
             untilReady: @escaping @Sendable (Duration) async throws -> String,
-            beginStop: @escaping @Sendable () -> Void = {}
+            beginStop: @escaping @Sendable () -> Void = {}, onOverdue: @escaping @Sendable () -> Void = {}
         ) {
             self.work = work
             self.reload = reload
             self.untilReady = untilReady
             self.beginStop = beginStop
+            self.onOverdue = onOverdue
         }
     }
 
@@ -41,6 +44,9 @@ package struct ProgramProcess: Sendable {
     // A signal to stop finishes both. They are two, because a stream also ends when its reader is cancelled.
     private let stopOfStart = AsyncStream.makeStream(of: Void.self)
     private let stop = AsyncStream.makeStream(of: Void.self)
+    /// The work that was cancelled: by a signal, or because its node or host has ended.
+    private let cancelledWork = AsyncStream.makeStream(of: Served.self)
+    private let hasWorkEnded = Locked(false)
     private let hangUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     private var noun: String { settings.kind == .host ? "host" : "node" }
@@ -67,6 +73,7 @@ package struct ProgramProcess: Sendable {
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             // This outlives `body`, so that a second signal ends a start or a stop that hangs.
             tasks.addTask { await handleSignals() }
+            tasks.addTask { for await served in cancelledWork.stream { await reportOverdueWork(of: served) } }
             defer { tasks.cancelAll() }
             do { try await body() } catch is Stop {}
         }
@@ -99,7 +106,14 @@ package struct ProgramProcess: Sendable {
         Systemd.reportStart(logger: logger)
         do {
             try await withThrowingDiscardingTaskGroup { tasks in
-                tasks.addTask { try await work(served) }
+                tasks.addTask {
+                    defer { hasWorkEnded.withLock { $0 = true } }
+                    try await withTaskCancellationHandler {
+                        try await work(served)
+                    } onCancel: {
+                        cancelledWork.continuation.yield(served)
+                    }
+                }
                 tasks.addTask { for await _ in hangUps.stream { served.reload("SIGHUP") } }
                 tasks.addTask { await reportReadiness(of: served) }
                 tasks.addTask {
@@ -137,6 +151,14 @@ package struct ProgramProcess: Sendable {
             let isCancellation = error is CancellationError || (error as? RaftError)?.code == .cancelled
             if !isCancellation { logger.notice("run(on:) ended with: \(error)") }
         }
+    }
+
+    private func reportOverdueWork(of served: Served) async {
+        guard (try? await Task.sleep(for: .seconds(5))) != nil, !hasWorkEnded.withLock({ $0 }) else { return }
+        logger.warning(
+            "run(on:) has not ended 5 s after it was cancelled, and the process waits for it; let it end when its task is cancelled, which `try?` may hide"
+        )
+        served.onOverdue()
     }
 
     private func reportReadiness(of served: Served) async {

@@ -19,7 +19,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     /// The node, for other services. What they ask before the group runs waits for a moment.
     public var node: RaftNode<Machine> { durable.node }
     private let durable: DurableNode<RaftNode<Machine>>
-    private let onStart: @Sendable () -> Void
+    private let onStart: @Sendable (DurableNode<RaftNode<Machine>>) async -> Void
 
     /// Opens the directory and the listening address. Give the service to a group then: until ``run()`` has returned the
     /// directory stays open.
@@ -43,13 +43,13 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     ) async throws(RaftError) {
         let settings = try ProcessSettings(
             node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
-        try await self.init(settings, machine: machine, options.clients, logger: logger) {}
+        try await self.init(settings, machine: machine, options.clients, logger: logger) { _ in }
     }
 
-    /// - Parameter onStart: called once the node runs.
+    /// - Parameter onStart: called once the node runs, and cancelled when it has stopped.
     package init(
         _ settings: ProcessSettings, machine: sending Machine, _ clients: ClientRules<Machine>, logger: Logger,
-        onStart: @escaping @Sendable () -> Void
+        onStart: @escaping @Sendable (DurableNode<RaftNode<Machine>>) async -> Void
     ) async throws(RaftError) {
         durable = try await DurableNode.open(settings, machine: machine, clients, logger: logger)
         self.onStart = onStart
@@ -67,7 +67,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     private func reportStart() async {
         let statuses = node.statuses(awaitingCommits: false)
         // A node learns its incarnation when it has opened its log.
-        if await statuses.contains(where: { $0.incarnation.rawValue != 0 }) { onStart() }
+        if await statuses.contains(where: { $0.incarnation.rawValue != 0 }) { await onStart(durable) }
     }
 }
 

@@ -178,7 +178,7 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         try Console.out(
             """
             \(options.data) holds a program's own state machine. Start that program as node \(node), alone, on the directory \(into): it completes the recovery, as \(order.path) says.
-            Then start each other node with `members: .join` and an empty directory, and add it: raft member add ID HOST:PORT --promote
+            Then start each other node with `--join` (or `members: .join`) and an empty directory, and add it: raft member add ID HOST:PORT --promote
 
             """, orExitWith: .unwritten)
     }
