@@ -2,7 +2,7 @@ import RaftNodes
 
 @main
 extension Votes: NodeProgram {
-    /// Votes for ann every second. Your web server or worker takes this place.
+    /// Votes for ann every second. Your own work takes this place.
     static func run(on node: RaftNode<Votes>) async throws {
         let logger = Logger(label: "votes")
         while true {

@@ -1,10 +1,6 @@
 // with: Examples/StateMachines/Durable/Votes.swift
 import RaftNodes
 
-func start(tls: TLSFiles, members: InitialMembers) async throws {
-    // block: let raft
-}
-
 func administer(node: RaftNode<Votes>) async throws {
     // block: try await node.membership.setZone
     // block: try await node.membership.setDurableZones
