@@ -25,6 +25,12 @@ final class HealthServer: Sendable {
     /// Listens at `path`, and answers that the node is starting until ``open(_:)`` is called. A socket that an earlier
     /// process has left is replaced.
     static func start(at path: String, on eventLoop: any EventLoop) async throws(RaftError) -> HealthServer {
+        // A second start by mistake would otherwise remove the socket of the node that runs.
+        if let other = try? await ClientBootstrap(group: eventLoop).connect(unixDomainSocketPath: path).get() {
+            try? await other.close().get()
+            throw RaftError(
+                .transport, "another process answers health checks at \(path); stop it first, or choose another path")
+        }
         let check = HealthCheck()
         let bootstrap = ServerBootstrap(group: eventLoop).serverChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture { channel.closeOnExec() }
