@@ -19,9 +19,11 @@ extension LeaderRules {
     }
 
     private mutating func attempt(_ request: TransferRequest, _ state: borrowing NodeState, _ effects: inout Effects) {
-        guard let refusal = refusal(ofTransferTo: request.target, state) else {
-            guard let target = request.target ?? defaultTarget(state) else { return }
-            return pass(to: target, .asked, request.call, state, &effects)
+        // A request that names no target gets the best voter that it could have named.
+        let target = request.target ?? fittestSuccessor(state) { refusal(ofTransferTo: $0.peer, state) == nil }
+        guard let refusal = refusal(ofTransferTo: target, state) else {
+            if let target { pass(to: target, .asked, request.call, state, &effects) }
+            return
         }
         let awaitsState =
             (refusal.code == .targetLags || refusal.code == .noSuccessor)
@@ -42,7 +44,7 @@ extension LeaderRules {
         effects.info("term \(state.currentTerm): transferring leadership to node \(target)\(cause.reason)")
     }
 
-    /// The reason why a requested transfer cannot start; nil if it can.
+    /// The reason why a requested transfer cannot start; nil if it can. Without a target, it cannot.
     private func refusal(ofTransferTo requestedTarget: NodeID?, _ state: borrowing NodeState) -> RaftError? {
         guard let configuration = state.membership.current, membershipWork.stepDownDeadline == nil else {
             return state.notLeader()
@@ -66,7 +68,6 @@ extension LeaderRules {
             )
         }
         guard let target = requestedTarget else {
-            guard defaultTarget(state) == nil else { return nil }
             return RaftError(
                 .noSuccessor,
                 "no other voter can take over leadership: none that may lead answers, has caught up, reaches a majority and accepts commands; the status of node \(state.me) shows why"
@@ -86,31 +87,19 @@ extension LeaderRules {
             return RaftError(.mayNotLead, "node \(target) is marked never to lead; change its preference first")
         }
         guard let at = position(of: target) else { return nil }
-        return refusalOfCommands(by: progress[at], state) ?? unfitness(toLead: progress[at], state)
-    }
-
-    /// The target of a request that names none.
-    private func defaultTarget(_ state: borrowing NodeState) -> NodeID? {
-        fittestSuccessor(state) { peer in
-            state.membership.current?.preference(of: peer.peer) != .never && !isRestoring(peer, state)
-                && refusalOfCommands(by: peer, state) == nil
-        }
-    }
-
-    /// Why a peer would refuse the commands that this leader accepts.
-    private func refusalOfCommands(by peer: Progress, _ state: borrowing NodeState) -> RaftError? {
-        guard state.logShortage == nil else { return nil }
-        if peer.facts.isFull == true {
+        if state.logShortage == nil, progress[at].facts.isFull == true {
             return RaftError(
                 .outOfSpace,
-                "the disk of node \(peer.peer) is full, so it could not accept commands; make room there first")
+                "the disk of node \(target) is full, so it could not accept commands; make room there first")
         }
-        guard peer.facts.isTrapped else { return nil }
-        // Clients repeat a call with this code, and the wait or the hang may soon be over.
-        return RaftError(
-            .overloaded,
-            "the program of node \(peer.peer) has trapped or hangs, so it could not accept commands; see `raft held list`"
-        )
+        if state.logShortage == nil, progress[at].facts.isTrapped {
+            // Clients repeat a call with this code, and the wait or the hang may soon be over.
+            return RaftError(
+                .overloaded,
+                "the program of node \(target) has trapped or hangs, so it could not accept commands; see `raft held list`"
+            )
+        }
+        return unfitness(toLead: progress[at], state)
     }
 
     /// Why a voter cannot take over now. Every handover asks this, whatever its cause.
