@@ -43,11 +43,8 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
         var rules = BalanceRules(
             own: .init(id, leaving, leaderZones: []), others: others, links: links, balances: false)
         for node in names.sorted().compactMap({ replicas[$0]?.node }) {
-            guard let successor = node.withStatus({ $0.role == .leader ? rules.successor(in: $0, now: loop.now) : nil })
-            else {
-                continue
-            }
-            node.leadership.transfer(to: successor) { _ in }
+            let successor = node.withStatus { $0.role == .leader ? rules.successor(in: $0, now: loop.now) : nil }
+            if let successor { node.leadership.transfer(to: successor) { _ in } }
         }
     }
 
@@ -67,11 +64,10 @@ struct LeaderBalancer<Machine: StateMachine>: HostPart {
         // Groups that rest go first, because their callers notice nothing.
         for isResting in [true, false] {
             for node in nodes where left > 0 {
-                guard
-                    let successor = node.withStatus({
-                        $0.isResting == isResting ? rules.successor(in: $0, now: loop.now) : nil
-                    })
-                else { continue }
+                let choice = node.withStatus {
+                    $0.isResting == isResting ? rules.successor(in: $0, now: loop.now) : nil
+                }
+                guard let successor = choice else { continue }
                 left -= 1
                 connections.throttled(.transferringLeadership) {
                     guard node.withStatus({ $0.role == .leader }) else { return }

@@ -6,12 +6,10 @@ extension LeaderRules {
         guard let peers = LinkWatch.peers(state) else { return nil }
         var links = MemberLinks()
         for at in peers.compactMap(position) {
-            let peer = progress[at].peer
-            if progress[at].presence.link.isFlapping {
-                links.unreached.append(peer)
-            } else if isInContact(peer, state) {
+            let (peer, isFlapping) = (progress[at].peer, progress[at].presence.link.isFlapping)
+            if isInContact(peer, state), !isFlapping {
                 links.reached.append(peer)
-            } else if state.now - progress[at].contact.answeredAt >= LinkWatch.patience(state.timing) {
+            } else if isFlapping || state.now - progress[at].contact.answeredAt >= LinkWatch.patience(state.timing) {
                 links.unreached.append(peer)
             } else {
                 links.untested.append(peer)

@@ -89,12 +89,9 @@ extension LeaderRules {
             now >= max(since + wait, earliest)
         else { return false }
         if criterion == .commits { return true }
-        // Under another leader, writes would wait for a voter that a witness stands in for.
-        let isUrgent = criterion == .health && wait == .zero
-        guard
-            isUrgent
-                || countVoters(state, where: { $0.standIn != nil && !$0.isWitness && isInContact($0.peer, state) }) == 0
-        else { return false }
+        // Under another leader, writes would wait for a voter that a witness stands in for. Only urgency outweighs that.
+        let standInCount = countVoters(state) { $0.standIn != nil && !$0.isWitness && isInContact($0.peer, state) }
+        guard standInCount == 0 || criterion == .health && wait == .zero else { return false }
         // A link may have healed, or the wait may have begun with the failure of another voter.
         let silentCount = countVoters(state) { now - $0.contact.answeredAt >= doubt }
         return (criterion != .links || voter.missedCount < silentCount) && reachesEnough(progress[at], state) == true
