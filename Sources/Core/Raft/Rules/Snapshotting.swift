@@ -1,4 +1,4 @@
-/// Decides when to build a snapshot and how much of the log to purge. The same in every role.
+/// Decides when to build a snapshot, how much of the log to purge, and when old snapshots go. The same in every role.
 enum Snapshotting {
     /// Requests a snapshot of everything that is committed so far.
     static func trigger(_ call: PendingSnapshot, _ state: inout NodeState, _ effects: inout Effects) {
@@ -36,7 +36,6 @@ enum Snapshotting {
                 let term = state.log.term(at: index)
             else { break }
             state.purge(through: LogID(term: term, index: index), &effects)
-            effects.add(.pruneSnapshots(endingBefore: index))
         case .snapshotInstalled(let manifest):
             effects.info("the state machine continues from \(manifest)")
             if state.repair == .installing(manifest.id) { state.endRepair(&effects) }
@@ -67,7 +66,7 @@ enum Snapshotting {
         }
     }
 
-    /// Builds a snapshot and purges the log if it is time. Called at the end of each step.
+    /// Builds a snapshot, purges the log and removes old snapshots if it is time. Called at the end of each step.
     ///
     /// - Parameters:
     ///   - held: The log after this entry is kept for a peer that receives a snapshot.
@@ -82,14 +81,21 @@ enum Snapshotting {
             return
         }
         build(&state, &effects)
-        // The log is all that is left of a snapshot that cannot be read.
-        if state.snapshots.damaged == nil { purge(&state, held: held, lagging: lagging, &effects) }
-        if state.snapshots.hasLargePredecessor, held == nil, state.snapshots.damaged == nil,
-            let newest = state.snapshots.newest
-        {
-            state.snapshots.hasLargePredecessor = false
-            effects.add(.pruneSnapshots(endingBefore: newest.last.index))
-        }
+        // The log and the older snapshots are all that is left of a snapshot that cannot be read.
+        guard state.snapshots.damaged == nil else { return }
+        purge(&state, held: held, lagging: lagging, &effects)
+        prune(&state, &effects)
+    }
+
+    /// Keeps the newest snapshot, and its predecessor as a fallback if the log continues from that. A transfer or a backup of
+    /// an older one has opened it, and can read it to its end.
+    private static func prune(_ state: inout NodeState, _ effects: inout Effects) {
+        guard state.snapshots.isPruningDue, let newest = state.snapshots.newest else { return }
+        // After an installation, the state machine may not have opened its snapshot yet.
+        guard state.lastApplied >= state.log.purged.index else { return }
+        state.snapshots.isPruningDue = false
+        let needed = state.snapshots.hasLargePredecessor ? newest.last : state.log.purged
+        effects.add(.pruneSnapshots(endingBefore: needed.index))
     }
 
     private static func build(_ state: inout NodeState, _ effects: inout Effects) {
@@ -161,7 +167,6 @@ enum Snapshotting {
         }
         guard target > state.log.purged.index, let term = state.log.term(at: target) else { return }
         state.purge(through: LogID(term: term, index: target), &effects)
-        effects.add(.pruneSnapshots(endingBefore: target))
     }
 }
 

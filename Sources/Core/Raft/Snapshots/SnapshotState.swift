@@ -11,7 +11,9 @@ struct SnapshotState: Sendable {
     /// Whether the purge for `newest` stopped before `purgeable`, at the position of a lagging peer.
     var isPurgedInPart = false
     /// Whether the snapshot before `newest` is so much larger that its space is worth more than its use as a fallback.
-    var hasLargePredecessor = false
+    private(set) var hasLargePredecessor = false
+    /// Whether the store may hold snapshots that are no longer needed.
+    var isPruningDue = false
     /// When `newest` was created, or when this process started.
     private(set) var since: Instant
     private(set) var building: SnapshotID?
@@ -93,6 +95,8 @@ struct SnapshotState: Sendable {
             let isReplacement = damaged == newest.id && manifest.last == newest.last
             guard isNewer || isReplacement else { return }
             hasLargePredecessor = newest.byteCount / 2 > manifest.byteCount &+ (4 << 20)
+            // A damaged predecessor is no fallback, so it must not push out the one before it.
+            isPruningDue = damaged == nil
         }
         newest = manifest
         purgeable = index

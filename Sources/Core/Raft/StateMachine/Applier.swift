@@ -133,7 +133,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         mailbox.post(.open(start, done))
     }
     nonisolated var makesSnapshots: Bool { Machine.makesSnapshots }
-    nonisolated var snapshotStore: (any SnapshotStore)? { builder?.store }
     nonisolated func build(_ id: SnapshotID) { mailbox.post(.build(id)) }
     nonisolated func abortBuild() { builder?.abort() }
     nonisolated func stopBuilding() { builder?.stop() }

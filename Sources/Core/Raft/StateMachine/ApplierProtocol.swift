@@ -11,8 +11,6 @@ protocol ApplierProtocol: AnyObject, Sendable {
     var forwardedWrites: any ForwardedWritesProtocol { get }
     /// Whether the state machine can make and restore snapshots.
     var makesSnapshots: Bool { get }
-    /// Nil if the node makes no snapshots.
-    var snapshotStore: (any SnapshotStore)? { get }
     /// Takes a view of the state and writes it out as a snapshot. The node receives `.snapshotBuilt` or
     /// `.snapshotFailed`.
     func build(_ id: SnapshotID)

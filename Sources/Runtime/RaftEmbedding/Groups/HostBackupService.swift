@@ -141,8 +141,6 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                     )
                 }
                 readings.withLock { $0[caller] = SnapshotReads(group.snapshots, on: group.reads) }
-                // Otherwise only a purge removes old snapshots, and a short log is not purged.
-                if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
                 read(ReadSnapshotRequest(id: id, offset: 0), for: caller, reply)
             } catch {
                 reply(.failure(RPCStatus(RaftError(error, or: .storage))))
@@ -174,7 +172,6 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                     Block { [cuts, id = reader.manifest.id] in
                         cuts.withLock { if $0[key]?.reader.manifest.id == id { $0[key] = nil } }
                     })
-                if host.group(name)?.node === group.node { try? group.snapshots.prune(endingBefore: 0) }
                 reply(.success(marks.response))
             } catch {
                 reply(.failure(RPCStatus(RaftError(error, or: .storage))))

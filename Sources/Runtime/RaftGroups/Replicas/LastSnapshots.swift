@@ -41,15 +41,6 @@ struct LastSnapshots<Machine: StateMachine>: Sendable {
 
     private func make(_ rest: ArraySlice<PublishedReplica<Machine>>) {
         guard let group = rest.first, isAwaited else { return finish() }
-        group.node.makeLastSnapshot { result in
-            group.reads.post(
-                Block {
-                    // Otherwise only a purge removes old snapshots, and a short log is not purged.
-                    if result.failure == nil, isAwaited {
-                        try? group.snapshots.prune(endingBefore: 0)
-                    }
-                    make(rest.dropFirst())
-                })
-        }
+        group.node.makeLastSnapshot { _ in group.reads.post(Block { make(rest.dropFirst()) }) }
     }
 }

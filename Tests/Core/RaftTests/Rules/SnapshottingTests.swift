@@ -171,6 +171,38 @@ struct SnapshottingTests {
         #expect(desk.step([.tick]).acts == [])
     }
 
+    @Test("Each new snapshot removes the old ones, also if the log is too short to be purged")
+    func quietCluster() {
+        let desk = follower(kept: 100)
+        desk.state.record(manifest(2, 1))
+        for (index, term) in [(LogIndex(4), Term(2)), (6, 3)] {
+            #expect(desk.step([.snapshotBuilt(manifest(index, term))]).acts.last == .pruneSnapshots(endingBefore: 0))
+            #expect(desk.step([.tick]).acts == [])
+        }
+    }
+
+    @Test("The fallback of a damaged snapshot stays until two intact ones follow it")
+    func keepsFallback() throws {
+        let pruning = Act.pruneSnapshots(endingBefore: 0)
+        let desk = follower(applied: 4, kept: 100)
+        desk.state.record(manifest(2, 1))
+        desk.state.record(manifest(4, 2, number: 2))
+        let damage = Message.snapshotUnreadable(manifest(4, 2, number: 2).id, RaftError(.corrupt, "rot"))
+        #expect(!desk.step([damage]).acts.contains(pruning))
+        #expect(try !desk.step([built(#require(ordered(desk)), 4, 2)]).acts.contains(pruning))
+        #expect(desk.step([.snapshotBuilt(manifest(6, 3, number: 3))]).acts.contains(pruning))
+    }
+
+    @Test("A received snapshot stays until the state machine has switched, even if the next one has arrived")
+    func keepsInstalled() {
+        let desk = follower(kept: 100)
+        var effects = Effects()
+        desk.state.install(manifest(20, 3), &effects, replies: [])
+        desk.state.install(manifest(30, 3, number: 2), &effects, replies: [])
+        #expect(!desk.step([.tick]).acts.contains(.pruneSnapshots(endingBefore: 30)))
+        #expect(desk.step([.applied(through: 30)]).acts.contains(.pruneSnapshots(endingBefore: 30)))
+    }
+
     @Test("A state machine without snapshots builds none, purges nothing and refuses requests")
     func disabled() {
         let desk = Desk(FollowerRules(), term: 3, log: [1, 1], commit: 2) {

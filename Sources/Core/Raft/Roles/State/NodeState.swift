@@ -501,6 +501,7 @@ extension NodeState {
     /// Purges the log through `id`, which a durable snapshot covers.
     mutating func purge(through id: LogID, _ effects: inout Effects) {
         log.purge(through: id)
+        snapshots.isPruningDue = true
         let write = writes.begin(last: log.last.index, hardState: hardState, now: now)
         effects.add(.write([.purge(through: id)], id: write, replies: []))
     }

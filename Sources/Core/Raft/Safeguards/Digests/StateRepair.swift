@@ -103,10 +103,6 @@ extension LeaderRules {
                 states.repairedAt[peer].map({ now - $0 >= StateRepair.pause }) ?? true
             else { continue }
             states.repairedAt[peer] = now
-            // Each repair builds a snapshot. Otherwise only a purge removes old ones, and a short log is not purged.
-            if state.settings.environment.isApplication, heldIndex == nil {
-                effects.add(.pruneSnapshots(endingBefore: 0))
-            }
             push(to: peer, PendingSnapshot { _ in }, &state, &effects)
         }
     }

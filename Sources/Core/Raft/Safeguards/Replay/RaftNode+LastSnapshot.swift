@@ -14,20 +14,13 @@ extension RaftNode {
         guard let check = settings.environment.replayCheck, settings.environment.share == nil,
             settings.snapshotPolicy != .manual,
             check.state.withLock({ !exchange(&$0.isStopping, with: true) && $0.isSmall }),
-            let store = applier.snapshotStore,
+            applier.makesSnapshots,
             withStatus({ $0.applicationVersion }) >= settings.applicationVersion,
             withStatus({ $0.stopReason == nil && $0.snapshot?.byteCount ?? 0 <= ReplayCheck.maximumSnapshotBytes })
         else { return stop() }
         let waiting = Locked<Block?>(Block(stop))
-        let giveUp: @Sendable () -> Void = { waiting.withLock { $0.take() }?.activate() }
-        loop.after(ReplayCheck.maximumStopDelay, AwaitedBlock(giveUp, ifEnded: giveUp))
-        afterCatchingUp { [self] in
-            triggerSnapshot { result in
-                guard let stop = waiting.withLock({ $0.take() }) else { return }
-                // Otherwise only a purge removes old snapshots, and a short log is not purged.
-                if case .success = result { try? store.prune(endingBefore: 0) }
-                stop.activate()
-            }
-        }
+        let stopOnce: @Sendable () -> Void = { waiting.withLock { $0.take() }?.activate() }
+        loop.after(ReplayCheck.maximumStopDelay, AwaitedBlock(stopOnce, ifEnded: stopOnce))
+        afterCatchingUp { [self] in triggerSnapshot { _ in stopOnce() } }
     }
 }

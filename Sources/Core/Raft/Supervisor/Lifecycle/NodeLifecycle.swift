@@ -173,6 +173,8 @@ actor NodeLifecycle {
                 builder: incarnation, isEnabled: stores.snapshots != nil && parts.applier.makesSnapshots,
                 newest: recovery.newest, now: loops.loop.now))
         for id in recovery.unusable { node.snapshots.noteDamage(id) }
+        // Releases before 0.8.0 could fill the disk with snapshots, and then no new one can be recorded.
+        node.snapshots.isPruningDue = recovery.snapshots.count > 2 && recovery.unusable.isEmpty
         return node
     }
 

@@ -23,7 +23,7 @@ extension LeaderRules {
     func laggingIndex(_ state: borrowing NodeState) -> LogIndex? {
         let purged = state.log.purged.index
         guard state.snapshots.purgeable > purged, state.logShortage == nil else { return nil }
-        // A peer that has not moved since the last snapshot is not waited for again: old snapshots go only with a purge.
+        // A peer that has not moved since the last snapshot is not waited for again.
         let least = state.snapshots.isPurgedInPart ? purged : purged.next
         var slowest: LogIndex?
         for peer in progress where peer.matchIndex >= least && peer.facts.isFull != true {
