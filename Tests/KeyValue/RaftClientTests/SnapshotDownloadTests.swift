@@ -77,6 +77,23 @@ struct SnapshotDownloadTests {
         #expect(Set(cluster.asked) == ["b"] && cluster.asked.count == 6 && cluster.pauses.count == 2)
     }
 
+    @Test("A snapshot of a later release can be copied, although its manifest cannot be decoded")
+    func laterRelease() async throws {
+        let known = Self.manifest.encoded
+        let later = [9] + known.dropFirst()
+        cluster.node("b") { method, request, _ throws(RPCStatus) in
+            try Self.piece(method, request).encoded().replacing(known, with: later)
+        }
+        var download = download()
+        #expect(await error { () throws(RaftClientError) in _ = try await download.next() }?.code == .refused)
+        var bytes: [UInt8] = []
+        while let piece = try await download.nextEncoded() {
+            #expect(piece.manifest.bytes == later && piece.manifest.last == Self.manifest.last)
+            bytes += piece.bytes
+        }
+        #expect(bytes == Self.state)
+    }
+
     @Test("A missing, damaged or different snapshot is refused at once, and so are chunks that do not fit")
     func refused() async throws {
         let piece = SnapshotPiece(manifest: Self.manifest, offset: 0, bytes: Self.state + [1])

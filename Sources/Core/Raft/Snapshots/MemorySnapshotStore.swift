@@ -86,11 +86,6 @@ final class SnapshotInMemory: SnapshotReader {
 extension SnapshotManifest {
     /// - Throws: ``RaftError/Code/corrupt`` unless the snapshot has this many bytes with this checksum.
     public func check(byteCount: UInt64, checksum: UInt32) throws(RaftError) {
-        guard byteCount == self.byteCount, checksum == self.checksum else {
-            throw RaftError(
-                .corrupt,
-                "snapshot \(id): found \(byteCount) bytes with checksum \(String(checksum, radix: 16)), expected \(self.byteCount) with checksum \(String(self.checksum, radix: 16))"
-            )
-        }
+        try EncodedManifest(self).check(byteCount: byteCount, checksum: checksum)
     }
 }

@@ -44,6 +44,11 @@ public final class SavedSnapshot: Sendable {
         _ = try revocations()
     }
 
+    /// Like ``verify()``, for a file whose manifest this release may be unable to decode.
+    package static func verify(_ path: String, isCopyOf manifest: EncodedManifest) throws(RaftError) {
+        try SnapshotFile.verify(path, isCopyOf: manifest, POSIXFileSystem())
+    }
+
     /// Returns a writer for a new file. The file gets its name once it is complete and durable. Until then it is called
     /// `PATH.tmp`, and another call starts it over.
     ///
@@ -60,7 +65,7 @@ public final class SavedSnapshot: Sendable {
     package static func write(
         _ path: String, replacing: Bool, label: BackupLabel?, revocations: BackupRevocations = BackupRevocations(),
         fileSystem: any FileSystem = POSIXFileSystem()
-    ) throws(RaftError) -> any SnapshotWriter {
+    ) throws(RaftError) -> any SnapshotCopier {
         switch try fileSystem.kind(of: path) {
         case nil: break
         case .file where replacing: break
@@ -83,7 +88,7 @@ public final class SavedSnapshot: Sendable {
         }
         return try SnapshotFileWriter(
             temporary: temporary, in: directory, fileSystem: fileSystem, label: label, revocations: revocations,
-            name: { _ in name },
+            name: name,
             // This closure keeps the lock held for as long as the writer exists.
             onCommit: { _ in lock.close() })
     }
@@ -103,12 +108,18 @@ public final class SavedSnapshot: Sendable {
     package static func write(
         label: BackupLabel?, revocations: BackupRevocations = BackupRevocations(),
         _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
-    ) throws(RaftError) -> any SnapshotWriter {
+    ) throws(RaftError) -> any SnapshotCopier {
         try SnapshotFileWriter(
             temporary: "stream", in: ".", fileSystem: ByteStream(write), isReadable: false, label: label,
             revocations: revocations,
-            name: { _ in "stream" }, onCommit: { _ in })
+            name: "stream", onCommit: { _ in })
     }
+}
+
+/// Writes a backup, also of a node that runs a later release.
+package protocol SnapshotCopier: SnapshotWriter {
+    /// Like `commit(_:)`, but stores the manifest as it is, without decoding it.
+    func commit(copying manifest: EncodedManifest) throws
 }
 
 /// A file system with a single file that can only be written in order, from beginning to end.

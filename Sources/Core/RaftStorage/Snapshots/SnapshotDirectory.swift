@@ -88,6 +88,7 @@ public final class SnapshotDirectory: SnapshotStore {
             temporary: Self.temporaryName(origin), in: path, fileSystem: fileSystem, lock: try directory.locked(),
             gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0
         ) { [manifests, copy] manifest in
+            guard let manifest else { return }
             manifests.withLock { manifests in
                 manifests.removeAll { $0.id == manifest.id }
                 let at = manifests.firstIndex { $0.last.index <= manifest.last.index } ?? manifests.endIndex
@@ -183,7 +184,7 @@ extension SnapshotDirectory: ReplacedStateStore {
         // The folder exists, because it holds the replacement.
         try SnapshotFileWriter(
             temporary: Self.temporaryName(.own), in: path, fileSystem: fileSystem, lock: try directory.locked(),
-            name: { _ in Self.replacedName }, onCommit: { _ in })
+            name: Self.replacedName, onCommit: { _ in })
     }
 }
 

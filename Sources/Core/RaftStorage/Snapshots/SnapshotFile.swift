@@ -16,7 +16,9 @@ enum SnapshotFile {
     static let chunkHeaderSize = 8
     static let suffix = ".snapshot"
 
-    static func name(of manifest: SnapshotManifest) -> String {
+    static func name(of manifest: SnapshotManifest) -> String { name(of: EncodedManifest(manifest)) }
+
+    static func name(of manifest: EncodedManifest) -> String {
         [
             manifest.last.index.rawValue, manifest.last.term.rawValue, manifest.id.builder.rawValue, manifest.id.number,
         ].map { hexadecimal($0, digits: 16) }.joined(separator: "-") + suffix
@@ -65,13 +67,11 @@ enum SnapshotFile {
         try BackupRevocations.range(in: file, endingAt: sizeWithoutPadding(of: file))
     }
 
-    /// Reads the manifest of a complete file.
+    /// Reads the bytes of the manifest, and checks them and the file's header.
     ///
-    /// - Parameter isNamed: whether the file must have the name that belongs to its manifest, as in a data directory.
-    /// - Throws: `.corrupt` unless everything except the chunks is as it was written.
-    static func manifest(in file: any FileHandle, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
+    /// - Parameter size: where the snapshot ends in the file.
+    private static func manifestBytes(in file: any FileHandle, size: Int) throws(RaftError) -> [UInt8] {
         func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
-        let size = isNamed ? try file.size() : try revocationRange(in: file).lowerBound
         guard size >= headerSize + trailerSize else { throw damaged("the file has only \(size) bytes") }
         let head = try file.bytes(0..<headerSize)
         let isSnapshot = head.withUnsafeBytes {
@@ -90,6 +90,17 @@ enum SnapshotFile {
         guard checksum == stored else {
             throw damaged("the manifest's checksum \(stored.hex) does not match \(checksum.hex)")
         }
+        return bytes
+    }
+
+    /// Reads the manifest of a complete file.
+    ///
+    /// - Parameter isNamed: whether the file must have the name that belongs to its manifest, as in a data directory.
+    /// - Throws: `.corrupt` unless everything except the chunks is as it was written.
+    static func manifest(in file: any FileHandle, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
+        func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
+        let size = isNamed ? try file.size() : try revocationRange(in: file).lowerBound
+        let bytes = try manifestBytes(in: file, size: size)
         let manifest: SnapshotManifest
         do { manifest = try SnapshotManifest(decoding: bytes) } catch {
             throw RaftError(
@@ -98,7 +109,7 @@ enum SnapshotFile {
             )
         }
         guard manifest.byteCount <= UInt64(size),
-            end(of: manifest.byteCount) + length + trailerSize == size
+            end(of: manifest.byteCount) + bytes.count + trailerSize == size
         else {
             throw damaged("the file has \(size) bytes, which does not match its \(manifest.byteCount) bytes of state")
         }
@@ -107,10 +118,33 @@ enum SnapshotFile {
         }
         return manifest
     }
+
+    /// Reads all of a backup, without decoding its manifest.
+    ///
+    /// - Throws: `.corrupt` unless every byte is as it was written; `.storage`.
+    static func verify(_ path: String, isCopyOf manifest: EncodedManifest, _ fileSystem: any FileSystem)
+        throws(RaftError)
+    {
+        let file = try fileSystem.open(path, .read)
+        defer { file.close() }
+        guard try manifestBytes(in: file, size: revocationRange(in: file).lowerBound) == manifest.bytes else {
+            throw RaftError(.corrupt, "\(path): its manifest is not that of snapshot \(manifest.id)")
+        }
+        let contents = SnapshotFileContents(file: file, byteCount: manifest.byteCount)
+        var offset: UInt64 = 0
+        var checksum: UInt32 = 0
+        while offset < manifest.byteCount {
+            let bytes = try contents.read(at: offset, maximumBytes: 1 << 20)
+            offset += UInt64(bytes.count)
+            checksum = SnapshotChecksum.of(bytes[...], continuing: checksum)
+        }
+        try manifest.check(byteCount: offset, checksum: checksum)
+        _ = try contents.revocations()
+    }
 }
 
 /// Writes one snapshot to a temporary file, and renames it on commit.
-final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
+final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
     // @unchecked: SnapshotWriter requires that only one thread at a time uses a writer.
 
     /// The file is written back in pieces of this size, because a sync of the log at the same time would wait for a
@@ -128,8 +162,8 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
     private let directory: String
     /// Held until the writer is finished; nil outside of data directories.
     private let lock: DirectoryLock?
-    private let name: (SnapshotManifest) -> String
-    private let onCommit: @Sendable (SnapshotManifest) -> Void
+    private let name: String?
+    private let onCommit: @Sendable (SnapshotManifest?) -> Void
     /// The current chunk: room for its header, and its bytes so far.
     private var chunk = [UInt8](repeating: 0, count: SnapshotFile.chunkHeaderSize)
     private var number: UInt64 = 0
@@ -148,13 +182,14 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
 
     /// - Parameters:
     ///   - gathers: how many bytes may wait in the cache until ``commit(_:)``.
-    ///   - name: returns the name of the complete file.
+    ///   - name: that of the complete file; nil for the one that belongs to its manifest.
+    ///   - onCommit: gets nil after ``commit(copying:)``.
     init(
         temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
         gathers: Int = 0, isReadable: Bool = true, label: BackupLabel? = nil,
         revocations: BackupRevocations = BackupRevocations(),
-        name: @escaping (SnapshotManifest) -> String = SnapshotFile.name,
-        onCommit: @escaping @Sendable (SnapshotManifest) -> Void
+        name: String? = nil,
+        onCommit: @escaping @Sendable (SnapshotManifest?) -> Void
     ) throws(RaftError) {
         self.fileSystem = fileSystem
         self.directory = directory
@@ -216,13 +251,17 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         }
     }
 
-    func commit(_ manifest: SnapshotManifest) throws {
+    func commit(_ manifest: SnapshotManifest) throws { try commit(EncodedManifest(manifest), decoded: manifest) }
+
+    func commit(copying manifest: EncodedManifest) throws { try commit(manifest, decoded: nil) }
+
+    private func commit(_ manifest: EncodedManifest, decoded: SnapshotManifest?) throws {
         guard !isOver else { throw RaftError(.storage, "\(file.path): this snapshot is over") }
         defer { if isOver { lock?.release() } }
         try manifest.check(byteCount: byteCount, checksum: checksum)
         try flush()
         try bringToDisk(through: position)
-        var end = manifest.encoded
+        var end = manifest.bytes
         let (length, checksum) = (UInt32(end.count), end.withUnsafeBytes { Format.checksum($0) })
         end += [UInt8](repeating: 0, count: SnapshotFile.trailerSize)
         end.withUnsafeMutableBytes {
@@ -236,12 +275,16 @@ final class SnapshotFileWriter: SnapshotWriter, @unchecked Sendable {
         try file.sync()
         let path = file.path
         // The log, an older snapshot or a state will be deleted because this one exists.
-        if isReadable { try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem).verify() }
+        if isReadable, decoded == nil {
+            try SnapshotFile.verify(path, isCopyOf: manifest, fileSystem)
+        } else if isReadable {
+            try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem).verify()
+        }
         file.close()
         isOver = true
-        try fileSystem.rename(path, to: directory + "/" + name(manifest))
+        try fileSystem.rename(path, to: directory + "/" + (name ?? SnapshotFile.name(of: manifest)))
         try fileSystem.syncDirectory(directory)
-        onCommit(manifest)
+        onCommit(decoded)
     }
 
     func abandon() {
@@ -271,6 +314,23 @@ final class SnapshotFileReader: SnapshotReader {
 
     var label: BackupLabel? { try? BackupLabel.of(file) }
 
+    private var contents: SnapshotFileContents { SnapshotFileContents(file: file, byteCount: manifest.byteCount) }
+
+    func revocations() throws(RaftError) -> BackupRevocations { try contents.revocations() }
+
+    func dropCache() { file.dropCache(upTo: SnapshotFile.end(of: manifest.byteCount)) }
+
+    func read(at offset: UInt64, maximumBytes: Int) throws -> [UInt8] {
+        try contents.read(at: offset, maximumBytes: maximumBytes)
+    }
+}
+
+/// Reads the state and the revocations in a file, and checks them against their checksums.
+private struct SnapshotFileContents {
+    let file: any FileHandle
+    /// The size of the state.
+    let byteCount: UInt64
+
     func revocations() throws(RaftError) -> BackupRevocations {
         let range = try SnapshotFile.revocationRange(in: file)
         guard let found = BackupRevocations(decoding: range.isEmpty ? [] : try file.bytes(range)) else {
@@ -279,22 +339,20 @@ final class SnapshotFileReader: SnapshotReader {
         return found
     }
 
-    func dropCache() { file.dropCache(upTo: SnapshotFile.end(of: manifest.byteCount)) }
-
-    func read(at offset: UInt64, maximumBytes: Int) throws -> [UInt8] {
-        guard offset < manifest.byteCount else { return [] }
+    func read(at offset: UInt64, maximumBytes: Int) throws(RaftError) -> [UInt8] {
+        guard offset < byteCount else { return [] }
         let wanted = UInt64(max(1, maximumBytes))
-        let end = offset + min(wanted, manifest.byteCount - offset)
+        let end = offset + min(wanted, byteCount - offset)
         var (number, position) = SnapshotFile.chunk(at: offset)
         let last = SnapshotFile.chunk(at: end - 1).number
-        let stop = SnapshotFile.end(of: min((last + 1) * UInt64(SnapshotFile.chunkBytes), manifest.byteCount))
+        let stop = SnapshotFile.end(of: min((last + 1) * UInt64(SnapshotFile.chunkBytes), byteCount))
         let bytes = try file.bytes(position..<stop)
         let start = position
         var result: [UInt8] = []
         result.reserveCapacity(Int(end - offset))
         while number <= last {
             let from = number * UInt64(SnapshotFile.chunkBytes)
-            let count = Int(min(UInt64(SnapshotFile.chunkBytes), manifest.byteCount - from))
+            let count = Int(min(UInt64(SnapshotFile.chunkBytes), byteCount - from))
             let begin = position - start + SnapshotFile.chunkHeaderSize
             let body = begin..<(begin + count)
             guard body.upperBound <= bytes.count else {

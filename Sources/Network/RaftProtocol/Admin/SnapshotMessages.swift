@@ -68,14 +68,29 @@ extension SnapshotPiece {
     }
 
     package init(decoding response: [UInt8], at offset: UInt64) throws(RPCStatus) {
-        let (encoded, content) = try ProtobufCodec.decode(
-            response, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__read_snapshot_response__unpack
-        ) { (ProtobufCodec.bytes($0.pointee.manifest), ProtobufCodec.bytes($0.pointee.content)) }
+        let piece = try ReadSnapshotResponse(decoding: response)
         do throws(RaftError) {
-            self.init(manifest: try SnapshotManifest(decoding: encoded), offset: offset, bytes: content)
+            self.init(
+                manifest: try SnapshotManifest(decoding: piece.manifest.bytes), offset: offset, bytes: piece.bytes)
         } catch {
             throw RPCStatus(.internal, error.message)
         }
+    }
+}
+
+/// `raft.admin.v1.ReadSnapshotResponse`: a ``SnapshotPiece`` whose manifest may be of a later release.
+package struct ReadSnapshotResponse: Sendable {
+    package let manifest: EncodedManifest
+    package let bytes: [UInt8]
+
+    package init(decoding response: [UInt8]) throws(RPCStatus) {
+        let (encoded, content) = try ProtobufCodec.decode(
+            response, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__read_snapshot_response__unpack
+        ) { (ProtobufCodec.bytes($0.pointee.manifest), ProtobufCodec.bytes($0.pointee.content)) }
+        do throws(RaftError) { manifest = try EncodedManifest(bytes: encoded) } catch {
+            throw RPCStatus(.internal, error.message)
+        }
+        bytes = content
     }
 }
 

@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftTransport
 
 /// Reads one snapshot from one node, piece by piece, with as many calls and connections as necessary.
 ///
@@ -10,7 +11,7 @@ public struct SnapshotDownload {
     private let client: AdminClient
     private let timeout: Duration
     /// The manifest in the first piece. All pieces have the same one.
-    private var manifest: SnapshotManifest?
+    private var manifest: EncodedManifest?
     private var offset: UInt64 = 0
 
     /// - Parameters:
@@ -28,19 +29,34 @@ public struct SnapshotDownload {
     /// Reads the next piece. Returns nil at the end. A piece is empty only if the whole snapshot is.
     ///
     /// - Throws: ``RaftClientError/Code/refused`` if the node is a witness, no longer has the snapshot or cannot read
-    ///   it: start again with another one. ``RaftClientError/Code/unavailable`` if the node did not answer within the
+    ///   it: start again with another one. Also if this release cannot read its manifest.
+    ///   ``RaftClientError/Code/unavailable`` if the node did not answer within the
     ///   timeout: this method may be called again.
     public mutating func next() async throws(RaftClientError) -> SnapshotPiece? {
+        var advanced = self
+        guard let piece = try await advanced.nextEncoded() else { return nil }
+        let decoded: SnapshotManifest
+        do throws(RaftError) { decoded = try SnapshotManifest(decoding: piece.manifest.bytes) } catch {
+            throw RaftClientError(
+                .refused, "\(endpoint): cannot read snapshot \(id): \(error.message); use that node's release")
+        }
+        defer { self = advanced }
+        return SnapshotPiece(manifest: decoded, offset: offset, bytes: piece.bytes)
+    }
+
+    /// Like ``next()``, but also for a snapshot of a later release.
+    package mutating func nextEncoded() async throws(RaftClientError) -> ReadSnapshotResponse? {
         if let manifest, offset == manifest.byteCount { return nil }
         let deadline = client.clock.now + timeout
         var pause = client.router.options.minimumPause
         while true {
             do throws(RaftClientError) {
-                let piece = try await client.readSnapshot(
-                    id, at: offset, of: endpoint, timeout: max(deadline - client.clock.now, .milliseconds(1)))
+                let piece = try await client.router.ask(
+                    endpoint, ClientMethods.readSnapshot, ReadSnapshotRequest(id: id, offset: offset).encoded(),
+                    max(deadline - client.clock.now, .milliseconds(1)), decode: ReadSnapshotResponse.init)
                 try check(piece)
                 manifest = piece.manifest
-                offset = piece.end
+                offset += UInt64(piece.bytes.count)
                 return piece
             } catch {
                 guard error.code == .unavailable, client.clock.now + pause < deadline else { throw error }
@@ -52,12 +68,17 @@ public struct SnapshotDownload {
         }
     }
 
-    private func check(_ piece: SnapshotPiece) throws(RaftClientError) {
+    private func check(_ piece: ReadSnapshotResponse) throws(RaftClientError) {
         guard piece.manifest.id == id, manifest == nil || manifest == piece.manifest else {
-            throw RaftClientError(.refused, "\(endpoint): requested snapshot \(id), but received \(piece.manifest)")
+            throw RaftClientError(
+                .refused,
+                "\(endpoint): requested snapshot \(id), but received snapshot \(piece.manifest.id) through \(piece.manifest.last)"
+            )
         }
         // A witness of an earlier release sends its snapshot.
-        if let reason = piece.manifest.unfitnessAsBackup { throw RaftClientError(.refused, "\(endpoint): \(reason)") }
+        if let reason = (try? SnapshotManifest(decoding: piece.manifest.bytes))?.unfitnessAsBackup {
+            throw RaftClientError(.refused, "\(endpoint): \(reason)")
+        }
         let left = piece.manifest.byteCount - offset
         guard piece.bytes.count <= left, !piece.bytes.isEmpty || left == 0 else {
             throw RaftClientError(

@@ -65,7 +65,7 @@ struct SnapshotSave: AsyncParsableCommand {
             return try await Self.copy(
                 SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
         }
-        if !isStreamed { try Self.local { try SavedSnapshot(file).verify() } }
+        if !isStreamed { try Self.local { try SavedSnapshot.verify(file, isCopyOf: manifest) } }
         let summary = SnapshotSummary(id: manifest.id, last: manifest.last, byteCount: manifest.byteCount)
         let text =
             switch options.output {
@@ -164,19 +164,19 @@ struct SnapshotSave: AsyncParsableCommand {
 
     /// Copies the snapshot, and returns its manifest.
     private static func copy(
-        _ download: SnapshotDownload, to writer: any SnapshotWriter
-    ) async throws -> SnapshotManifest {
+        _ download: SnapshotDownload, to writer: any SnapshotCopier
+    ) async throws -> EncodedManifest {
         var download = download
         let progress = ProgressLine()
-        var manifest: SnapshotManifest?
-        while let piece = try await download.next() {
+        var manifest: EncodedManifest?
+        while let piece = try await download.nextEncoded() {
             manifest = piece.manifest
             try local { try writer.write(piece.bytes[...]) }
-            progress.show("read \(piece.end) of \(piece.manifest.byteCount) bytes")
+            progress.show("read \(writer.byteCount) of \(piece.manifest.byteCount) bytes")
         }
         progress.end()
         guard let manifest else { throw Failure(.refused, "nothing was read") }
-        try local { try writer.commit(manifest) }
+        try local { try writer.commit(copying: manifest) }
         return manifest
     }
 

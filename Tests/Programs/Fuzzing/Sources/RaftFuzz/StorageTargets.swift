@@ -97,7 +97,7 @@ enum StorageTargets {
             let disk = SimulatedFileSystem()
             try disk.makeDirectory("/backup")
             let writer = try SnapshotFileWriter(
-                temporary: "own.tmp", in: "/backup", fileSystem: disk, name: { _ in "one" }, onCommit: { _ in })
+                temporary: "own.tmp", in: "/backup", fileSystem: disk, name: "one", onCommit: { _ in })
             try writer.write(Array(repeating: 7, count: 70_000)[...])
             try writer.commit(try exampleManifest(byteCount: 70_000, checksum: writer.checksum))
             return [0, 1].map { [$0] + disk.contents(of: "/backup/one")! }
