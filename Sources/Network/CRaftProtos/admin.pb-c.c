@@ -3537,7 +3537,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[44] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[45] =
 {
   {
     "id",
@@ -4067,6 +4067,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "snapshot_progress",
+    150,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, snapshot_progress),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -4106,6 +4118,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   38,   /* field[38] = safeguards */
   10,   /* field[10] = snapshot_index */
   39,   /* field[39] = snapshot_problem */
+  44,   /* field[44] = snapshot_progress */
   13,   /* field[13] = stop_reason */
   29,   /* field[29] = supported_version */
   3,   /* field[3] = term */
@@ -4114,7 +4127,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[10 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[11 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -4126,7 +4139,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[1
   { 110, 40 },
   { 120, 41 },
   { 130, 43 },
-  { 0, 44 }
+  { 150, 44 },
+  { 0, 45 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4136,10 +4150,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  44,
+  45,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  10,  raft__admin__v1__status_response__number_ranges,
+  11,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -5316,7 +5330,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__de
   (ProtobufCMessageInit) raft__admin__v1__change_membership_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__trigger_snapshot_request__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__admin__v1__trigger_snapshot_request__field_descriptors[2] =
 {
   {
     "must_be_complete",
@@ -5330,14 +5344,27 @@ static const ProtobufCFieldDescriptor raft__admin__v1__trigger_snapshot_request_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "confirmation_timeout",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__TriggerSnapshotRequest, confirmation_timeout),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__trigger_snapshot_request__field_indices_by_name[] = {
+  1,   /* field[1] = confirmation_timeout */
   0,   /* field[0] = must_be_complete */
 };
 static const ProtobufCIntRange raft__admin__v1__trigger_snapshot_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__trigger_snapshot_request__descriptor =
 {
@@ -5347,7 +5374,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__trigger_snapshot_request__desc
   "Raft__Admin__V1__TriggerSnapshotRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__TriggerSnapshotRequest),
-  1,
+  2,
   raft__admin__v1__trigger_snapshot_request__field_descriptors,
   raft__admin__v1__trigger_snapshot_request__field_indices_by_name,
   1,  raft__admin__v1__trigger_snapshot_request__number_ranges,

@@ -19,6 +19,7 @@ struct RestoreTests {
             let ending = try await cluster.run("snapshot", "save", "backup", "--timeout", "4s")
             try #require(ending.code != 0, "\(ending.text)")
             return ending.errors.contains("cannot confirm that it has every acknowledged write")
+                && ending.errors.contains("`raft member copies`")
         }
         #expect(!FileManager.default.fileExists(atPath: cluster.file("backup")))
         let forced = try await cluster.run(

@@ -86,7 +86,7 @@ public final class SnapshotDirectory: SnapshotStore {
     private func makeWriter(_ origin: SnapshotOrigin) throws(RaftError) -> SnapshotFileWriter {
         try SnapshotFileWriter(
             temporary: Self.temporaryName(origin), in: path, fileSystem: fileSystem, lock: try directory.locked(),
-            gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0
+            gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0, progress: directory.snapshotProgress
         ) { [manifests, copy] manifest in
             guard let manifest else { return }
             manifests.withLock { manifests in

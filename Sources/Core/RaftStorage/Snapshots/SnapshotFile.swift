@@ -169,6 +169,7 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
     private var number: UInt64 = 0
     private var position = SnapshotFile.headerSize
     private let gathers: Int
+    private let progress: Locked<UInt64>?
     /// False for a pipe, whose receiver verifies the snapshot.
     private let isReadable: Bool
     private let label: BackupLabel?
@@ -182,11 +183,12 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
 
     /// - Parameters:
     ///   - gathers: how many bytes may wait in the cache until ``commit(_:)``.
+    ///   - progress: is increased after each step that may take time.
     ///   - name: that of the complete file; nil for the one that belongs to its manifest.
     ///   - onCommit: gets nil after ``commit(copying:)``.
     init(
         temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
-        gathers: Int = 0, isReadable: Bool = true, label: BackupLabel? = nil,
+        gathers: Int = 0, progress: Locked<UInt64>? = nil, isReadable: Bool = true, label: BackupLabel? = nil,
         revocations: BackupRevocations = BackupRevocations(),
         name: String? = nil,
         onCommit: @escaping @Sendable (SnapshotManifest?) -> Void
@@ -195,6 +197,7 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
         self.directory = directory
         self.lock = lock
         self.gathers = gathers
+        self.progress = progress
         self.isReadable = isReadable
         self.label = label
         self.revocations = revocations
@@ -222,6 +225,8 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
         }
     }
 
+    private func noteProgress() { progress?.withLock { $0 += 1 } }
+
     private func flush() throws(RaftError) {
         let body = SnapshotFile.chunkHeaderSize..<chunk.count
         guard !body.isEmpty else { return }
@@ -234,6 +239,7 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
         position += chunk.count
         number += 1
         chunk.removeSubrange(body)
+        noteProgress()
         try bringToDisk(through: position - gathers)
     }
 
@@ -244,6 +250,7 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
             let next = writtenBack + Self.writeBackBytes
             try file.writeBack(writtenBack..<next)
             writtenBack = next
+            noteProgress()
             if gathers == 0, writtenBack - synced >= Self.syncBytes {
                 try file.sync()
                 synced = writtenBack
@@ -278,7 +285,8 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
         if isReadable, decoded == nil {
             try SnapshotFile.verify(path, isCopyOf: manifest, fileSystem)
         } else if isReadable {
-            try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem).verify()
+            var contents = SnapshotContents(try SnapshotFileReader(path, isNamed: false, fileSystem: fileSystem))
+            while try contents.next() != nil { noteProgress() }
         }
         file.close()
         isOver = true

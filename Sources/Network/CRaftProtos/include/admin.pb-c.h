@@ -528,10 +528,14 @@ struct  Raft__Admin__V1__StatusResponse
    * Only on a leader: the slow disks, flapping links and probations of members. One sentence in each line.
    */
   char *handicaps;
+  /*
+   * Grows while the process writes or verifies snapshots. Missing before 0.8.0.
+   */
+  uint64_t snapshot_progress;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, 0, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 /*
@@ -864,10 +868,15 @@ struct  Raft__Admin__V1__TriggerSnapshotRequest
    * Fail unless the snapshot has every write that was acknowledged before this call. Releases before 0.7.0 ignore it.
    */
   protobuf_c_boolean must_be_complete;
+  /*
+   * How long the node may take to confirm that, in milliseconds; 0 for half of the call's timeout. Releases before 0.8.0
+   * ignore it.
+   */
+  uint64_t confirmation_timeout;
 };
 #define RAFT__ADMIN__V1__TRIGGER_SNAPSHOT_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__trigger_snapshot_request__descriptor) \
-    , 0 }
+    , 0, 0 }
 
 
 /*

@@ -29,6 +29,7 @@ extension MemberStatus: MappedMessage {
         field(&stopReason, &message.stop_reason)
         field(&logShortage, &message.log_shortage)
         field(&snapshotProblem, &message.snapshot_problem)
+        field(&snapshotProgress, &message.snapshot_progress)
         field(&noLeaderReason, &message.no_leader_reason)
         field(&unavailableReason, &message.unavailable_reason)
         field(&configuration.term, &message.configuration_term)

@@ -7,11 +7,14 @@ package import RaftTransport
 package struct TriggerSnapshotRequest: Hashable, MappedMessage {
     /// Whether the call fails unless the snapshot has every write that was acknowledged before.
     package var mustBeComplete: Bool
+    /// How long the node may take to confirm that; zero for half of the call's timeout.
+    package var confirmationTimeout = Duration.zero
     package init(mustBeComplete: Bool = false) { self.mustBeComplete = mustBeComplete }
 
     package static let format = MessageFormat(raft__admin__v1__trigger_snapshot_request__init, Self())
     package mutating func map(_ message: inout Raft__Admin__V1__TriggerSnapshotRequest, _ field: FieldMapper) {
         field(&mustBeComplete, &message.must_be_complete)
+        confirmationTimeout = field.milliseconds(confirmationTimeout, &message.confirmation_timeout)
     }
 }
 

@@ -185,6 +185,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var noLeaderReason: String?
     /// Why the node's last snapshot could not be made; nil once one has been.
     package var snapshotProblem: String?
+    /// Grows while the node's process writes or verifies snapshots; nil before 0.8.0.
+    package var snapshotProgress: UInt64?
     /// Why the node serves no clients; nil while it does.
     public var unavailableReason: String?
     /// The reason why the node has stopped; nil while it runs.

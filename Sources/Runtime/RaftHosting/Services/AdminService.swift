@@ -166,7 +166,9 @@ extension AdminService {
         guard request.mustBeComplete || node.withStatus({ $0.role == .leader }) else {
             return node.afterCatchingUp(build)
         }
-        node.look(.linearizable, timeout: (call.timeout ?? .seconds(10)) / 2) { _ in
+        let half = (call.timeout ?? .seconds(10)) / 2
+        let timeout = request.confirmationTimeout > .zero ? min(request.confirmationTimeout, half) : half
+        node.look(.linearizable, timeout: timeout) { _ in
             build()
         } failure: { error in
             guard request.mustBeComplete else { return build() }

@@ -8,7 +8,8 @@ struct SnapshotSave: AsyncParsableCommand {
             The snapshot is created by the leader, so it contains every write acknowledged before. The cluster keeps \
             working meanwhile. The data is written to FILE.tmp, which is renamed to FILE once it is complete and durable; \
             then the file is read again to verify its checksums. An interrupted command leaves FILE.tmp, which the next one \
-            overwrites. --timeout applies to each step: finding the leader, creating the snapshot, and reading each piece.
+            overwrites. --timeout applies to finding the leader, and to reading each piece. Creating the snapshot may take \
+            longer, as long as the node makes progress within that time.
 
             With -, the snapshot is written to standard output, and messages to standard error: \
             raft snapshot save - | gzip > backup.gz. If the exit code is not 0, the output is incomplete.
@@ -82,28 +83,38 @@ struct SnapshotSave: AsyncParsableCommand {
 
     private func completeSnapshot(
         of node: String, leadingIn term: Term, _ client: AdminClient
-    ) async throws(RaftClientError) -> SnapshotSummary {
-        let reason: String
-        do throws(RaftClientError) {
-            let built = try await client.triggerSnapshot(
-                onceServing: node, mustBeComplete: true, timeout: options.timeout.duration)
-            // A leader before 0.7.0 answers even if it has not applied what its predecessor has acknowledged.
-            if built.last.term >= term { return built }
-            reason = "\(node) has committed nothing as the leader yet"
-        } catch {
-            guard error.code == .unavailable else { throw error }
-            reason = error.message
+    ) async throws -> SnapshotSummary {
+        let built = try await snapshot(of: node, mustBeComplete: true, client)
+        // A leader before 0.7.0 answers even if it has not applied what its predecessor has acknowledged.
+        guard built.last.term >= term else {
+            throw Self.unsaved("\(node) has committed nothing as the leader yet", advice: Self.quorumAdvice)
         }
-        throw RaftClientError(
-            .unavailable,
-            "nothing was saved: \(reason). Try again, lower `raft member copies` if it waits for a lost zone, or save the state of one node with --endpoint"
-        )
+        return built
     }
 
-    private func anySnapshot(of node: String, _ client: AdminClient) async throws(RaftClientError) -> SnapshotSummary {
-        let built = try await client.triggerSnapshot(onceServing: node, timeout: options.timeout.duration)
+    private func anySnapshot(of node: String, _ client: AdminClient) async throws -> SnapshotSummary {
+        let built = try await snapshot(of: node, mustBeComplete: false, client)
         if let status = try? await client.status(of: node) { Self.warnIfIncomplete(built, status) }
         return built
+    }
+
+    private func snapshot(of node: String, mustBeComplete: Bool, _ client: AdminClient) async throws -> SnapshotSummary
+    {
+        do {
+            return try await client.triggerSnapshot(
+                onceServing: node, mustBeComplete: mustBeComplete, timeout: options.timeout.duration)
+        } catch let error as RaftClientError where error.code == .unavailable {
+            // The other remedies give up a guarantee, so they are only for a node that says that it lacks a quorum.
+            let lacksQuorum = mustBeComplete && error.reason == .node(.unavailable)
+            throw Self.unsaved(error.message, advice: lacksQuorum ? Self.quorumAdvice : "or raise --timeout")
+        }
+    }
+
+    private static let quorumAdvice =
+        "raise --timeout, lower `raft member copies` if it waits for a lost zone, or save the state of one node with --endpoint"
+
+    private static func unsaved(_ reason: String, advice: String) -> RaftClientError {
+        RaftClientError(.unavailable, "nothing was saved: \(reason). Try again, \(advice)")
     }
 
     private static func warnIfIncomplete(_ built: SnapshotSummary, _ status: MemberStatus) {

@@ -47,21 +47,6 @@ extension ClusterAdministration {
         }
     }
 
-    /// Builds a snapshot at a node. Waits for one that has just started and catches up, for half of the time.
-    func triggerSnapshot(
-        onceServing node: String, mustBeComplete: Bool = false, timeout: Duration
-    ) async throws(RaftClientError) -> SnapshotSummary {
-        let begin = ContinuousClock.now
-        var patience: Duration { timeout / 2 - (.now - begin) }
-        while patience > .zero, !Task.isCancelled,
-            (try? await status(of: node, timeout: patience))?.unavailableReason != nil
-        {
-            try? await Task.sleep(for: .milliseconds(50))
-        }
-        let request = TriggerSnapshotRequest(mustBeComplete: mustBeComplete)
-        return try await triggerSnapshot(request, of: node, timeout: timeout / 2 + max(patience, .zero))
-    }
-
     /// Returns false if another attempt would have so little time that its error would hide the real one.
     private func pause(before end: Duration) async -> Bool {
         guard end - clock.now > .milliseconds(400) else { return false }
