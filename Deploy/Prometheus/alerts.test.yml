@@ -370,3 +370,18 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftBackupFails",alertstate="firing",instance="a",job="raft-one",severity="warning"}', value: 1 }
           - { labels: 'ALERTS{alertname="RaftBackupMissing",alertstate="firing",job="raft-two",severity="critical"}', value: 1 }
+
+  - name: No member of one cluster is set to make backups, and in another one only the witness is not
+    interval: 4m
+    input_series:
+      - { series: 'raft_backup_interval_seconds{job="raft-one",instance="a"}', values: "NaN NaN NaN NaN NaN" }
+      - { series: 'raft_backup_age_seconds{job="raft-one",instance="a"}', values: "NaN NaN NaN NaN NaN" }
+      - { series: 'raft_backup_interval_seconds{job="raft-two",instance="a"}', values: "NaN NaN NaN NaN NaN" }
+      - { series: 'raft_backup_age_seconds{job="raft-two",instance="a"}', values: "NaN NaN NaN NaN NaN" }
+      - { series: 'raft_backup_interval_seconds{job="raft-two",instance="b"}', values: "21600x4" }
+      - { series: 'raft_backup_age_seconds{job="raft-two",instance="b"}', values: "100x4" }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 15m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="RaftBackupMissing",alertstate="firing",job="raft-one",severity="critical"}', value: 1 }

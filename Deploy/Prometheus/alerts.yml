@@ -267,12 +267,15 @@ groups:
           description: "`raft held list` says why. Correct the program, or use `raft held retry` or `raft held drop`. When too many messages wait, new work is refused."
 
       - alert: RaftBackupMissing
-        expr: min by (job) (raft_backup_age_seconds) > 2 * max by (job) (raft_backup_interval_seconds)
+        # If no member is set to make backups, the age is NaN, which fails every comparison.
+        expr: >
+          min by (job) (raft_backup_age_seconds)
+          unless min by (job) (raft_backup_age_seconds) <= 2 * max by (job) (raft_backup_interval_seconds)
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "The newest backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
-          description: "No member can make backups. `raft status` says why; `raft snapshot save` makes one by hand."
+          summary: "{{ $labels.job }} has no recent backup"
+          description: "No member makes regular backups. `raft status` says why; `raft snapshot save` makes one by hand."
 
       - alert: RaftBackupFails
         expr: raft_backup_is_failing == 1

@@ -38,6 +38,21 @@ struct CertificateSurveyTests {
         #expect(isShutOut(inUse: [], expiry: 100) && !isShutOut(inUse: [], expiry: 99) && !isShutOut(inUse: []))
     }
 
+    @Test("The status says when no member with data is set to make backups")
+    func missingBackups() {
+        func line(_ settings: String?...) -> String? {
+            let members = settings.map { backups -> (id: NodeID, safeguards: Safeguards?) in
+                var safeguards = Safeguards()
+                safeguards.backups = backups
+                return (1, safeguards)
+            }
+            return SafeguardView(members: members).missingBackupsLine
+        }
+        #expect(line("none", "none", nil)?.contains("RAFT_BACKUP") == true)
+        #expect(line("none", "7 kept, one every 60 s") == nil)
+        #expect(line(nil) == nil)
+    }
+
     @Test("The status tells revocations whose lists are gone from lists that differ")
     func remembered() {
         var old = Safeguards()

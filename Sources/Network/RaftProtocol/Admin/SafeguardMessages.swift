@@ -3,6 +3,9 @@ internal import Raft
 
 /// `raft.admin.v1.Safeguards`: what should be the same on all members. Each text is for people, and equal on those that agree.
 package struct Safeguards: Hashable, MappedMessage {
+    /// The value of ``backups`` for a member that is not set to make any.
+    package static let noBackups = "none"
+
     /// Nil on an empty node.
     package var generation: UInt64?
     package var attempt: UInt32 = 0

@@ -177,7 +177,8 @@ struct GroupTable {
     /// What `raft status` prints.
     func statusText(color: Bool) -> String {
         let top = hostTable(showsZones: lists.contains { $0.zone != nil }).text(color: color)
-        return text(below: top, limit: Self.usualLimit, forAll: "`raft group list --limit 0`", color: color)
+        let missing = safeguards.missingBackupsLine.map { "\n\($0)\n" } ?? ""
+        return text(below: top + missing, limit: Self.usualLimit, forAll: "`raft group list --limit 0`", color: color)
     }
 
     private func hostTable(showsZones: Bool) -> Table {

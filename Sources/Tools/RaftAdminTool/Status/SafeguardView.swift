@@ -13,6 +13,12 @@ struct SafeguardView {
         return "generation \(Self.text(ofGeneration: id))" + (attempt > 1 ? ", attempt \(attempt)" : "")
     }
 
+    /// Says that nobody is set to make regular backups; nil if somebody is, or if only witnesses and old releases answer.
+    var missingBackupsLine: String? {
+        guard Set(members.compactMap(\.safeguards?.backups)) == [Safeguards.noBackups] else { return nil }
+        return "no member that answers makes regular backups; set RAFT_BACKUP or --backup"
+    }
+
     static func text(ofGeneration id: UInt64) -> String {
         String(id, radix: 16) + (Succession.isDrill(id) ? ", a drill" : "")
     }

@@ -69,7 +69,9 @@ package struct Status: AsyncParsableCommand {
                 "cluster \(status.cluster)\(options.group.map { ", group \($0)" } ?? ""), term \(status.term)\n")
             try Console.out(status.table.text(color: Console.usesColor))
             let safeguards = status.safeguards
-            for note in status.notes + safeguards.notes + [safeguards.generationLine].compactMap(\.self) {
+            for note in status.notes + safeguards.notes
+                + [safeguards.missingBackupsLine, safeguards.generationLine].compactMap(\.self)
+            {
                 try Console.out("\(note)\n")
             }
         case .json: try Console.out(status.json.text + "\n")
