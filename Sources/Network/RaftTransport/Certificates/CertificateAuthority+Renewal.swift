@@ -118,12 +118,15 @@ extension CertificateAuthority {
     public func renew(
         certificate certificateFile: String, key keyFile: String, validity: Duration = .seconds(365 * 86_400)
     ) throws(RaftError) -> CertificateInfo {
-        try renew(certificate: certificateFile, key: keyFile, validity: validity, hosts: nil)
+        try renew(certificate: certificateFile, key: keyFile, validity: validity, hosts: nil) { _ in }
     }
 
-    /// - Parameter hosts: nil for those of the old certificate.
+    /// - Parameters:
+    ///   - hosts: nil for those of the old certificate.
+    ///   - record: gets the new certificate before any file changes.
     package func renew(
-        certificate certificateFile: String, key keyFile: String, validity: Duration, hosts: [String]?
+        certificate certificateFile: String, key keyFile: String, validity: Duration, hosts: [String]?,
+        record: (IssuedCertificate) -> Void
     ) throws(RaftError) -> CertificateInfo {
         let bytes = try SecureFile.read(certificateFile, .certificate)
         let old = try X509Certificate.all(in: bytes, path: certificateFile, .certificate)[0]
@@ -131,6 +134,7 @@ extension CertificateAuthority {
         let names = old.alternativeNames
         let issued = try issue(try old.principal(), hosts: hosts ?? names.dns + names.ips, validity: validity)
         let new = try X509Certificate.all(in: Array(issued.certificate.utf8), path: certificateFile, .certificate)[0]
+        record(issued)
         try SecureFile.replace([(keyFile, issued.key, 0o600), (certificateFile, issued.certificate, 0o644)])
         return CertificateInfo(new)
     }

@@ -8,6 +8,8 @@ public import Raft
 public final class CertificateAuthority: Sendable {
     let certificate: X509Certificate
     let key: PrivateKey
+    /// The intermediates from this authority up to the root, as far as its file has them. A root has none.
+    private let chain: [X509Certificate]
 
     /// Creates a new authority.
     ///
@@ -23,6 +25,7 @@ public final class CertificateAuthority: Sendable {
         try builder.add(NID_subject_key_identifier, "hash", issuer: nil)
         self.key = key
         certificate = try builder.sign(by: nil, key)
+        chain = []
     }
 
     /// Loads what ``write(certificate:key:)`` wrote.
@@ -31,7 +34,9 @@ public final class CertificateAuthority: Sendable {
     ///   may read it.
     public init(certificate certificateFile: String, key keyFile: String) throws(RaftError) {
         let bytes = try SecureFile.read(certificateFile, .authority)
-        certificate = try X509Certificate.all(in: bytes, path: certificateFile, .authority)[0]
+        let all = try X509Certificate.all(in: bytes, path: certificateFile, .authority)
+        certificate = all[0]
+        chain = Self.intermediates(from: all[0], among: all)
         key = try PrivateKey(file: keyFile)
         ERR_clear_error()
         guard X509_check_private_key(certificate.pointer, key.pointer) == 1 else {
@@ -46,6 +51,12 @@ public final class CertificateAuthority: Sendable {
         }
     }
 
+    private static func intermediates(from first: X509Certificate, among all: [X509Certificate]) -> [X509Certificate] {
+        let upwards = sequence(first: first) { lower in all.first(where: lower.isIssued) }
+        // Two authorities may have signed each other.
+        return Array(upwards.prefix(all.count).prefix { !$0.isSelfSigned })
+    }
+
     /// The authority's certificate in PEM format. Everyone who should trust the authority needs it.
     public func certificatePEM() throws(RaftError) -> String { try CertificateBuilder.pem(certificate) }
 
@@ -57,7 +68,8 @@ public final class CertificateAuthority: Sendable {
 
     /// Issues a certificate with a new key for one holder.
     ///
-    /// A peer's certificate can be used as server and as client, any other only as client.
+    /// A peer's certificate can be used as server and as client, any other only as client. If this authority is an
+    /// intermediate, its chain follows the certificate.
     ///
     /// - Parameters:
     ///   - principal: The holder's cluster, role and name.
@@ -96,7 +108,9 @@ public final class CertificateAuthority: Sendable {
             try builder.add(NID_subject_alt_name, names.joined(separator: ","), issuer: certificate)
         }
         let leaf = try builder.sign(by: certificate, key)
-        return IssuedCertificate(certificate: try CertificateBuilder.pem(leaf), key: try leafKey.pem())
+        var text = ""
+        for member in [leaf] + chain { text += try CertificateBuilder.pem(member) }
+        return IssuedCertificate(certificate: text, key: try leafKey.pem())
     }
 
     /// Returns the name with the prefix `DNS:` or `IP:` for the extension. The check is strict because OpenSSL parses

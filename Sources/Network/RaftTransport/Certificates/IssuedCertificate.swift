@@ -2,10 +2,15 @@ public import Raft
 
 /// A certificate with its key, in memory.
 public struct IssuedCertificate: Sendable {
-    /// The certificate in PEM format.
+    /// The certificate in PEM format, followed by the intermediates above it.
     public let certificate: String
     /// The private key in PEM format. Must never be logged.
     public let key: String
+
+    /// As in ``CertificateInfo/serial``.
+    package func serial() throws(RaftError) -> String {
+        CertificateInfo(try X509Certificate.all(in: Array(certificate.utf8), path: "issued", .certificate)[0]).serial
+    }
 
     /// Writes certificate and key to new files. Neither file may exist yet; the key's mode is 0600.
     ///

@@ -22,9 +22,9 @@ extension BundleFolder {
             guard access(caKey, F_OK) == 0 else {
                 throw Failure(.refused, "cannot issue \(certificate) without \(caKey); copy that key into the folder")
             }
-            let issued = try CertificateAuthority(certificate: ca, key: caKey).issue(
+            let issued = try AuthorityFolder(certificate: ca, key: caKey).issue(
                 Principal(cluster: plan.cluster, role: .peer, name: "\(machine.id)"), hosts: machine.hosts,
-                validity: .seconds(days * 86_400))
+                days: days)
             return (issued.certificate, issued.key)
         }
     }

@@ -26,14 +26,14 @@ struct BundleFolder {
         let draft = BundleFolder(path: "\(target).new-\(getpid())")
         guard mkdir(draft.path, 0o700) == 0 else { throw Failure.system("create", path) }
         defer { try? FileManager.default.removeItem(atPath: draft.path) }
-        let authority = try CertificateAuthority(
-            name: String("\(plan.cluster) authority".prefix(64)), validity: .seconds(max(days, 3650) * 86_400))
-        try authority.write(certificate: draft.file("ca.pem"), key: draft.file("ca-key.pem"))
+        let authority = try AuthorityFolder.create(
+            name: String("\(plan.cluster) authority".prefix(64)), days: max(days, 3650),
+            certificate: draft.file("ca.pem"), key: draft.file("ca-key.pem"))
         for (role, name) in [(Role.client, "app"), (.admin, "ops"), (.metrics, "prometheus")] {
+            let pair = draft.pair("\(role)-\(name)")
             try authority.issue(
-                Principal(cluster: plan.cluster, role: role, name: name), validity: .seconds(days * 86_400)
-            )
-            .write(certificate: draft.file("\(role)-\(name).pem"), key: draft.file("\(role)-\(name)-key.pem"))
+                Principal(cluster: plan.cluster, role: role, name: name), days: days, certificate: pair.certificate,
+                key: pair.key)
         }
         for machine in plan.machines { try draft.begin(machine, of: plan, members: plan.members, days: days) }
         try draft.write(

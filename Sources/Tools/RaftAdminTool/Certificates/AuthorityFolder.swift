@@ -6,8 +6,11 @@ internal import RaftPlatform
     internal import Foundation
 #endif
 
-/// The folder of an authority's key. It has the certificates in use, and in `replaced` the earlier ones: they stay valid until
-/// they expire, so they must stay revocable.
+/// The folder of an authority's key. A certificate stays valid until it expires, wherever its file is, so it must stay
+/// revocable. The folder therefore has copies, with their chains: in `.issued` of all that the authority has signed, and in
+/// `replaced` of those that were rotated.
+///
+/// The record is hidden, so that `cp FOLDER/*` in a script meets no directory.
 struct AuthorityFolder {
     struct Issued {
         let path: String
@@ -27,11 +30,56 @@ struct AuthorityFolder {
     let path: String
     private let ca: String
     private var replaced: String { path + "/replaced" }
+    private var record: String { path + "/.issued" }
 
     init(certificate: String, key: String) throws(RaftError) {
         authority = try CertificateAuthority(certificate: certificate, key: key)
         ca = certificate
         path = URL(fileURLWithPath: key).deletingLastPathComponent().path
+    }
+
+    /// Creates an authority. The first certificate in its record is its own.
+    @discardableResult
+    static func create(name: String, days: Int, certificate: String, key: String) throws(RaftError) -> AuthorityFolder {
+        try CertificateAuthority(name: name, validity: .seconds(days * 86_400)).write(
+            certificate: certificate, key: key)
+        let folder = try AuthorityFolder(certificate: certificate, key: key)
+        folder.addToRecord(
+            try folder.authority.certificatePEM(), serial: try CertificateInfo.inspect(certificate).serial)
+        return folder
+    }
+
+    /// Whether the record is as old as the authority.
+    var isRecordComplete: Bool {
+        (try? CertificateInfo.inspect(ca)).map { access("\(record)/\($0.serial).pem", F_OK) == 0 } ?? false
+    }
+
+    /// Signs a certificate, and records it before anybody can have it.
+    func issue(_ principal: Principal, hosts: [String] = [], days: Int) throws(RaftError) -> IssuedCertificate {
+        let issued = try authority.issue(principal, hosts: hosts, validity: .seconds(days * 86_400))
+        addToRecord(issued.certificate, serial: try issued.serial())
+        return issued
+    }
+
+    /// The same, into new files.
+    func issue(_ principal: Principal, hosts: [String] = [], days: Int, certificate: String, key: String)
+        throws(RaftError)
+    {
+        let issued = try issue(principal, hosts: hosts, days: days)
+        do { try issued.write(certificate: certificate, key: key) } catch {
+            // Its key exists nowhere.
+            unlink("\(record)/\(try issued.serial()).pem")
+            throw error
+        }
+    }
+
+    /// A failure is only a warning, because the key may be on a read-only mount.
+    private func addToRecord(_ certificates: String, serial: String) {
+        do { try Self.keep(certificates, serial: serial, in: record) } catch {
+            Console.error(
+                "the certificate is not recorded, so `raft cert revoke --name` may miss it: \(error.message); its serial is \(serial)"
+            )
+        }
     }
 
     /// Runs `body` while no other process does so for this key, if its file can be locked. The lock of the folder would not
@@ -67,7 +115,7 @@ struct AuthorityFolder {
     }
 
     private func certificates(where isWanted: (_ path: String) -> Bool) -> [Issued] {
-        [path, replaced].flatMap { folder in
+        func certificates(in folder: String) -> [Issued] {
             let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
             return names.sorted().filter { $0.hasSuffix(".pem") }.compactMap { name -> Issued? in
                 let file = "\(folder)/\(name)"
@@ -77,6 +125,10 @@ struct AuthorityFolder {
                 return Issued(path: file, info: info, isReplaced: folder == replaced)
             }
         }
+        // The record does not say which were replaced, so it only adds the others.
+        let found = certificates(in: path) + certificates(in: replaced)
+        let serials = Set(found.map(\.info.serial))
+        return found + certificates(in: record).filter { !serials.contains($0.info.serial) }
     }
 
     /// Replaces a certificate and its key, after it has copied the certificate.
@@ -88,29 +140,41 @@ struct AuthorityFolder {
     ) {
         let old = try CertificateInfo.inspect(certificate)
         var warning: String?
-        do { try keep(certificate, old) } catch {
+        do throws(Failure) {
+            if old.notAfter >= TLSContext.now {
+                try Self.keep(PlainFile.text(certificate), serial: old.serial, in: replaced)
+            }
+        } catch {
             warning = "the old \(certificate) is not kept: \(error.message); its serial is \(old.serial)"
         }
-        return (
-            try authority.renew(certificate: certificate, key: key, validity: .seconds(days * 86_400), hosts: hosts),
-            warning
-        )
+        let new = try authority.renew(
+            certificate: certificate, key: key, validity: .seconds(days * 86_400), hosts: hosts
+        ) { issued in
+            if let serial = try? issued.serial() { addToRecord(issued.certificate, serial: serial) }
+        }
+        for folder in [replaced, record] { Self.removeExpired(in: folder) }
+        return (new, warning)
     }
 
-    private func keep(_ file: String, _ info: CertificateInfo) throws(Failure) {
-        guard info.notAfter >= TLSContext.now else { return }
-        guard mkdir(replaced, 0o755) == 0 || errno == EEXIST else { throw .system("create", replaced) }
-        // Without a key that the file may hold.
-        let end = "-----END CERTIFICATE-----"
-        let lines = try PlainFile.text(file).split(whereSeparator: \.isNewline)
-            .drop { !$0.contains("-----BEGIN CERTIFICATE-----") }.prefix { !$0.contains(end) }
-        try PlainFile.replace(
-            "\(replaced)/\(info.serial).pem", with: lines.joined(separator: "\n") + "\n\(end)\n", mode: 0o644)
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: replaced)) ?? [] {
-            guard let other = try? CertificateInfo.inspect("\(replaced)/\(name)"), name == other.serial + ".pem",
-                other.notAfter < TLSContext.now - 30 * 86_400
+    /// Copies the certificates in a PEM text, without a key that it may hold.
+    private static func keep(_ text: String, serial: String, in folder: String) throws(Failure) {
+        guard mkdir(folder, 0o755) == 0 || errno == EEXIST else { throw .system("create", folder) }
+        var copy = ""
+        var isInCertificate = false
+        for line in text.split(whereSeparator: \.isNewline) {
+            if line.contains("-----BEGIN CERTIFICATE-----") { isInCertificate = true }
+            if isInCertificate { copy += line + "\n" }
+            if line.contains("-----END CERTIFICATE-----") { isInCertificate = false }
+        }
+        try PlainFile.replace("\(folder)/\(serial).pem", with: copy, mode: 0o644)
+    }
+
+    private static func removeExpired(in folder: String) {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? [] {
+            guard let info = try? CertificateInfo.inspect("\(folder)/\(name)"), name == info.serial + ".pem",
+                info.notAfter < TLSContext.now - 30 * 86_400
             else { continue }
-            unlink("\(replaced)/\(name)")
+            unlink("\(folder)/\(name)")
         }
     }
 }

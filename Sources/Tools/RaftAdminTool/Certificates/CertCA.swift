@@ -19,8 +19,7 @@ struct CertCA: ParsableCommand {
 
     func run() throws {
         do throws(RaftError) {
-            let authority = try CertificateAuthority(name: name, validity: .seconds(days * 86_400))
-            try authority.write(certificate: cert, key: key)
+            try AuthorityFolder.create(name: name, days: days, certificate: cert, key: key)
         } catch {
             throw Failure(error)
         }

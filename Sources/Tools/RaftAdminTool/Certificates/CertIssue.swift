@@ -3,7 +3,8 @@ struct CertIssue: ParsableCommand {
         commandName: "issue",
         abstract: "Issue a certificate for a node, a client or an administrator.",
         discussion: """
-            The certificate names its holder as raft://CLUSTER/ROLE/NAME; a node's name is its id.
+            The certificate names its holder as raft://CLUSTER/ROLE/NAME; a node's name is its id. A copy is kept in the \
+            folder `.issued` beside the authority's key, for `raft cert revoke --name`.
 
               raft cert issue --cluster prod --role peer --name 1 --cert node-1.pem --key node-1-key.pem
 
@@ -39,9 +40,8 @@ struct CertIssue: ParsableCommand {
         let key = key ?? "\(role.role)-\(name)-key.pem"
         do throws(RaftError) {
             let principal = try Principal(cluster: cluster, certificateRole: role.role, name: name)
-            let authority = try CertificateAuthority(certificate: ca, key: caKey)
-            let issued = try authority.issue(principal, hosts: host, validity: .seconds(days * 86_400))
-            try issued.write(certificate: cert, key: key)
+            try AuthorityFolder(certificate: ca, key: caKey).issue(
+                principal, hosts: host, days: days, certificate: cert, key: key)
         } catch {
             throw Failure(error)
         }

@@ -30,7 +30,7 @@ struct CertRevoke: AsyncParsableCommand {
     ) var certificates: [String] = []
     @Option(
         help: ArgumentHelp(
-            "Revoke all certificates of this holder that are beside the authority's key; may be given more than once.",
+            "Revoke all certificates that the authority has signed for this holder; may be given more than once.",
             valueName: "role/name"))
     var name: [String] = []
     @Option(
@@ -77,6 +77,7 @@ struct CertRevoke: AsyncParsableCommand {
         var options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
         options?.timeout = timeout
         let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca ?? "ca.pem", key: caKey) }
+        warnOfIncompleteRecord(in: folder)
         let chosen = try BundleCommand.local { try choose(in: folder) }
         let uncertain = uncertainSerials(in: folder)
         if let options {
@@ -178,6 +179,14 @@ struct CertRevoke: AsyncParsableCommand {
             try add(found, of: holder)
         }
         return chosen
+    }
+
+    /// Scripts of earlier releases revoke names in such folders, so doubt alone must not fail the command.
+    private func warnOfIncompleteRecord(in folder: AuthorityFolder) {
+        guard !name.isEmpty, !earlier, !folder.isRecordComplete else { return }
+        Console.error(
+            "\(folder.path) has no complete record of what this authority has signed. A certificate of \(name.joined(separator: " or ")) stays valid if it is not in that folder, and comes from a release before 0.8.0 or from another tool; revoke it by its file, or by the --serial in the audit log"
+        )
     }
 
     /// The list also reaches a cluster through bundles and `--crl`, where nothing checks it.
