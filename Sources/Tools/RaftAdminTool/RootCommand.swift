@@ -10,8 +10,9 @@ extension RootCommand {
     /// Runs the command that the process's arguments name, and exits.
     @concurrent package static func execute() async -> Never {
         Console.holdStandardStreams()
-        let arguments = Array(CommandLine.arguments.dropFirst())
+        let arguments = Array(ProcessArguments.all.dropFirst())
         do {
+            try ProcessArguments.checkNotLost(arguments)
             var command = try parseAsRoot(ByteText.arguments)
             if ByteText.arguments != arguments, !(command is any TakesBytes) {
                 try ByteText.checkEncoding(of: arguments)

@@ -5,6 +5,27 @@ import Testing
 /// Backs up a real cluster and restores a new cluster from the backup.
 @Suite("Saving and restoring snapshots", .long, .processes, .serialized, .timeLimit(.minutes(20)))
 struct RestoreTests {
+    @Test("Backups of a quiet cluster leave two snapshots, and a start removes those that an earlier release has left")
+    func oldSnapshots() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        func snapshotCount() throws -> Int {
+            try FileManager.default.contentsOfDirectory(atPath: cluster.file("data-1/snapshots")).count
+        }
+        for round in 1...5 {
+            try await cluster.putUntilDone("a", "\(round)")
+            try await cluster.require("snapshot", "save", "backup", "--replace")
+            try await eventually("the old snapshots are gone") { try snapshotCount() <= 2 }
+            try await cluster.shell("mkdir -p all && cp data-1/snapshots/* all")
+        }
+        try await cluster.stop(1)
+        try await cluster.shell("cp all/* data-1/snapshots")
+        #expect(try snapshotCount() >= 5)
+        try await cluster.start(1, data: "data-1")
+        try await eventually("the start has removed them") { try snapshotCount() == 2 }
+        #expect(try await cluster.require("status").contains("no member that answers makes regular backups"))
+    }
+
     @Test("A new leader that cannot commit gives no backup, because it may not have applied all acknowledged writes")
     func leaderWithoutCommit() async throws {
         let cluster = try await ServedCluster(3)

@@ -19,7 +19,7 @@ package enum ByteText {
     }
 
     /// The arguments of this process, without the program's name, as text from which their bytes can be restored.
-    package static var arguments: [String] { rawArguments.dropFirst().map(text(ofArgument:)) }
+    package static var arguments: [String] { ProcessArguments.raw.dropFirst().map(text(ofArgument:)) }
 
     /// Returns text from which ``bytes(ofArgument:)`` restores the same bytes.
     ///
@@ -83,24 +83,10 @@ package enum ByteText {
     ///
     /// - Parameter arguments: those that the command uses, as Swift has decoded them.
     package static func checkEncoding(of arguments: [String]) throws(Failure) {
-        for bytes in rawArguments.dropFirst() where String(validating: bytes, as: UTF8.self) == nil {
+        for bytes in ProcessArguments.raw.dropFirst() where String(validating: bytes, as: UTF8.self) == nil {
             guard arguments.contains(String(decoding: bytes, as: UTF8.self)) else { continue }
             let text = shown(Array(bytes.prefix(200)))
             throw Failure(.usage, "the argument \(text) is not UTF-8; convert it, for example with iconv")
-        }
-    }
-
-    private static var rawArguments: [[UInt8]] {
-        (0..<Int(CommandLine.argc)).compactMap { position in
-            CommandLine.unsafeArgv[position].map { argument in
-                var bytes: [UInt8] = []
-                var next = argument
-                while next.pointee != 0 {
-                    bytes.append(UInt8(bitPattern: next.pointee))
-                    next += 1
-                }
-                return bytes
-            }
         }
     }
 

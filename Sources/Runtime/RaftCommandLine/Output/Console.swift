@@ -112,11 +112,11 @@ package enum Console {
     }
 
     /// Reads all of standard input, up to a limit far above the size of any value.
-    package static func readAll(maximumBytes: Int = 64 << 20) throws(Failure) -> [UInt8] {
+    package static func readAll(from file: Int32 = 0, maximumBytes: Int = 64 << 20) throws(Failure) -> [UInt8] {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 65_536)
         while true {
-            let count = read(0, &chunk, chunk.count)
+            let count = read(file, &chunk, chunk.count)
             if count < 0, errno == EINTR { continue }
             guard count >= 0 else { throw .system("read", "standard input") }
             if count == 0 { return bytes }

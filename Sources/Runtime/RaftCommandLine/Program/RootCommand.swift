@@ -17,8 +17,11 @@ extension RootCommand {
 
     /// Runs the command that the process's arguments name. Process 1 of a container runs `serve` in a child.
     package static func executeProcess() async -> Never {
-        let arguments = Array(CommandLine.arguments.dropFirst())
-        if getpid() == 1, arguments.first == "serve" { raft_supervise(CommandLine.unsafeArgv) }
+        let arguments = Array(ProcessArguments.all.dropFirst())
+        if getpid() == 1, arguments.first == "serve" {
+            let words = ProcessArguments.raw.map { strdup($0.map(CChar.init(truncatingIfNeeded:)) + [0]) }
+            raft_supervise(words + [nil])
+        }
         await execute(arguments)
     }
 
@@ -28,6 +31,7 @@ extension RootCommand {
         // Otherwise `print` would reach a log file late, and not at all after a kill.
         raft_buffer_by_line()
         do {
+            try ProcessArguments.checkNotLost(arguments)
             try ByteText.checkEncoding(of: arguments)
             var command = try parseAsRoot(arguments)
             if var asynchronous = command as? any AsyncParsableCommand {
@@ -49,7 +53,7 @@ extension RootCommand {
 }
 
 /// The file name with which this program was called.
-package let programName = String(CommandLine.arguments.first?.split(separator: "/").last ?? "program")
+package let programName = String(ProcessArguments.all.first?.split(separator: "/").last ?? "program")
 
 extension Failure {
     /// Nil for an error that is not of this library.

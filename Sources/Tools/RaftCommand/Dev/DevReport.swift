@@ -8,7 +8,7 @@ struct DevReport {
     /// Whether a node that has ended is restarted.
     let restarts: Bool
     /// The path with which `raft` was called, so that the printed commands can be pasted.
-    var program = DevLayout.shown(CommandLine.arguments.first ?? "raft")
+    var program = DevLayout.shown(ProcessArguments.all.first ?? "raft")
     var color = Console.usesColor
 
     var text: String {
