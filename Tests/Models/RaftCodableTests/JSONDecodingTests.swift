@@ -158,6 +158,26 @@ struct JSONDecodingTests {
         }
     }
 
+    @Test("Dates are read as Java and Postgres print them, but no part may be cut short")
+    func printedDates() throws {
+        let start = "2001-01-01"
+        let times: [String: Double] = [
+            "T00:01Z": 60, "T01:01+01:00": 60, "T01:01+01:00[Europe/Paris]": 60, "T00:00:01.5Z[UTC]": 1.5,
+            " 00:01:00+00": 60, " 00:00:00.25-08": 28_800.25, " 05:31:00+05:30": 60, " 00:00:00-00:53:28": 3208,
+        ]
+        for (time, seconds) in times {
+            let date = try CodedValue.value(Date.self, fromJSON: "\"\(start)\(time)\"")
+            #expect(date.timeIntervalSinceReferenceDate == seconds, "\(time)")
+        }
+        let wrong = [
+            "T00Z", "T00:01", "T00:01:Z", "T00:01.5Z", "T00:01+1", "T00:01+01:", "T00:01+010", "T00:01+01:60",
+            "T00:01[Europe/Paris]", "T00:01Z[UTC", "T00:01Z[UTC]x",
+        ]
+        for time in wrong {
+            #expect(refusal(of: "\"\(start)\(time)\"", as: Date.self)?.hasPrefix("expected a time") == true, "\(time)")
+        }
+    }
+
     @Test("A type that tries several forms gets the one that needs no conversion")
     func alternatives() throws {
         struct Cell: Decodable {

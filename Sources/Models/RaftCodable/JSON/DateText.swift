@@ -33,17 +33,18 @@ enum DateText {
     }
 
     /// Nil unless the text is a valid time that ends with `Z` or an offset. A local time would differ from host to host.
+    ///
+    /// It also reads what Java and Postgres print: `2027-01-31T10:30+01:00[Europe/Paris]` and `2027-01-31 09:30:00+00`.
     static func seconds(in text: String) -> Double? {
         var reader = Reader(rest: text[...])
         guard let year = reader.number(1...9999, digitCount: 4), reader.take("-"),
             let month = reader.number(1...12), reader.take("-"),
             let day = reader.number(1...monthLengths(in: year)[month - 1]), reader.take("Tt "),
-            let time = reader.hoursAndMinutes(), reader.take(":"), let second = reader.number(0...59),
-            let fraction = reader.fraction(), let offset = reader.offset(), reader.rest.isEmpty
+            let time = reader.timeOfDay(), let offset = reader.offset(), reader.skipZoneName(), reader.rest.isEmpty
         else { return nil }
         let daysOfEarlierMonths = monthLengths(in: year).prefix(month - 1).reduce(0, +)
         let dayNumber = days(before: year) + daysOfEarlierMonths + day - 1
-        return Double(dayNumber * secondsPerDay + time + second - offset) + fraction
+        return Double(dayNumber * secondsPerDay + time.whole - offset) + time.fraction
     }
 
     // MARK: The Gregorian calendar
@@ -95,23 +96,41 @@ enum DateText {
             return value
         }
 
-        /// - Parameter needsColon: false for an offset, which `strftime` writes as `+0100`.
-        mutating func hoursAndMinutes(needsColon: Bool = true) -> Int? {
-            guard let hours = number(0...23), take(":") || !needsColon, let minutes = number(0...59) else { return nil }
-            return 3600 * hours + 60 * minutes
+        /// The seconds are optional.
+        mutating func timeOfDay() -> (whole: Int, fraction: Double)? {
+            guard let hours = number(0...23), take(":"), let minutes = number(0...59) else { return nil }
+            let startOfMinute = 3600 * hours + 60 * minutes
+            guard take(":") else { return (startOfMinute, 0) }
+            guard let seconds = number(0...59), let fraction = fraction() else { return nil }
+            return (startOfMinute + seconds, fraction)
         }
 
-        mutating func fraction() -> Double? {
+        private mutating func fraction() -> Double? {
             guard take(".") else { return 0 }
             let digits = rest.prefix(while: \.isNumber)
             rest = rest[digits.endIndex...]
             return digits.isDigits ? Double("0.\(digits)") : nil
         }
 
+        /// Takes `Z`, `+01`, `+0100`, `+01:00`, or `+00:53:28`, which a zone has for times before it was standardized.
         mutating func offset() -> Int? {
             if take("Zz") { return 0 }
-            if take("+") { return hoursAndMinutes(needsColon: false) }
-            return take("-") ? hoursAndMinutes(needsColon: false).map { -$0 } : nil
+            let sign = rest.first == "-" ? -1 : 1
+            guard take("+-"), let hours = number(0...23) else { return nil }
+            var span = 3600 * hours
+            for unit in [60, 1] {
+                guard take(":") || rest.first?.isNumber == true else { break }
+                guard let count = number(0...59) else { return nil }
+                span += unit * count
+            }
+            return sign * span
+        }
+
+        /// The offset alone decides the time, so a name in brackets is ignored. Returns false if a bracket stays open.
+        mutating func skipZoneName() -> Bool {
+            guard take("[") else { return true }
+            rest = rest.drop { $0 != "]" }
+            return take("]")
         }
     }
 }
