@@ -101,7 +101,7 @@ package struct GroupList: Hashable, MappedMessage {
         package var movingFrom: NodeID?
         /// Whether it does not hold all its data and its vote yet.
         package var isLacking = false
-        /// Whether its only problem is a hold, so that it still serves.
+        /// Whether it serves despite its ``problem``, as with a hold or a failed snapshot.
         package var onlyHolds = false
         /// Whether it waits before an entry, or cannot start, because its program has trapped.
         package var isTrapped = false

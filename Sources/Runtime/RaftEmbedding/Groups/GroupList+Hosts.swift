@@ -25,19 +25,24 @@ extension GroupList {
             replica.movingFrom = status.moves[name]
             replica.isLacking = status.lackingGroups.contains(name)
             replica.problem = failures[name]?.message
-            let holdsSnapshots = node?.traps?.refusal(of: .savingState) != nil
-            node?.withStatus { replica.add($0, holdsSnapshots: holdsSnapshots) }
+            node?.withStatus { replica.add($0) }
             if replica.problem == nil, node?.gate.isOutvoted == true {
                 replica.problem = "the state on host \(host.id) differs, and waits for the leader's snapshot"
             }
-            replica.problem = replica.problem ?? nodes[name]?.problem ?? status.misplaced[name]
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
             }
-            if replica.problem == nil, replica.leader == host.id {
-                replica.problem = host.memoryPressure.shortage(among: replica.voters + replica.learners)?.reason
+            replica.problem = node?.traps?.obstacles.first ?? replica.problem
+            if replica.problem == nil {
+                // The replica serves despite these problems, so they keep no other host from stopping.
+                var notice = node?.snapshotFailure ?? nodes[name]?.problem ?? status.misplaced[name]
+                if notice == nil, replica.leader == host.id {
+                    notice = host.memoryPressure.shortage(among: replica.voters + replica.learners)?.reason
+                }
+                replica.problem = notice ?? node?.traps?.problems.first
+                replica.onlyHolds = replica.problem != nil
             }
-            if let traps = node?.traps { replica.add(traps) }
+            replica.isTrapped = node?.traps?.isWaiting == true
             if host.template.environment.traps?.keepsFromStarting(group: name) == true { replica.isTrapped = true }
             replica.problem = replica.problem?.cut(toBytes: 300)
             replicas.append(replica)
@@ -45,16 +50,16 @@ extension GroupList {
     }
 }
 
-extension GroupList.Replica {
-    fileprivate mutating func add(_ traps: ReplicaTraps) {
-        isTrapped = traps.isWaiting
-        problem = traps.obstacles.first ?? problem
-        guard problem == nil else { return }
-        problem = traps.problems.first
-        onlyHolds = problem != nil
+extension RaftNode {
+    /// Nil also while snapshots are held after a trap, because that hold says more.
+    fileprivate var snapshotFailure: String? {
+        guard traps?.refusal(of: .savingState) == nil else { return nil }
+        return withStatus { status in status.snapshotProblem.map { "host \(status.id) makes no snapshots: \($0)" } }
     }
+}
 
-    fileprivate mutating func add(_ node: NodeStatus, holdsSnapshots: Bool) {
+extension GroupList.Replica {
+    fileprivate mutating func add(_ node: NodeStatus) {
         role = node.role.rawValue
         term = node.currentTerm.rawValue
         applied = node.lastApplied.rawValue
@@ -65,22 +70,19 @@ extension GroupList.Replica {
         durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
         isJoint = node.configuration?.isJoint == true
         recordedZone = node.configuration?.zone(of: node.id)
-        problem = Self.problem(of: node, holdsSnapshots: holdsSnapshots)
+        problem = Self.problem(of: node)
         if node.role == .stopped, node.stopReason == nil {
             role = "starting"
             problem = "the replica on host \(node.id) is starting or ending"
         }
     }
 
-    private static func problem(of node: NodeStatus, holdsSnapshots: Bool) -> String? {
+    private static func problem(of node: NodeStatus) -> String? {
         if let error = node.stopReason ?? node.logShortage { return "host \(node.id): \(error.message)" }
         if let peer = node.peers.first(where: { !$0.isReachable }) {
             return "host \(peer.id) cannot be reached\(peer.lastFailure.map { ": \($0)" } ?? "")"
         }
         if let id = node.differingMembers.first { return "the state on host \(id) differs" }
-        if let problem = node.snapshotProblem, !holdsSnapshots {
-            return "host \(node.id) makes no snapshots: \(problem)"
-        }
         return node.peers.lazy.compactMap { peer in
             (peer.incompatibility ?? peer.stall).map { "host \(peer.id): \($0)" }
         }.first
