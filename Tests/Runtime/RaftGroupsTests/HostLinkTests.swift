@@ -135,4 +135,50 @@ struct HostLinkTests {
         #expect(readiness.last == true)
         #expect(voters == Array(repeating: [2, 3, 4], count: 4))
     }
+
+    /// With one group, a fourth host gets no replica as long as the others run.
+    private func startOneGroup() throws {
+        lab.world.settings.layout = GroupLayout(groupCount: 1, replicaCount: 3, bootstraps: true)
+        lab.world.settings.replacesHostsAfter = .seconds(600)
+        try lab.start(1, 2, 3)
+        try lab.pass(seconds: 20)
+    }
+
+    @Test("An empty successor is never ready on the word of beats from before a voter's end", arguments: [false, true])
+    func immediateSuccessor(losesPower: Bool) throws {
+        try startOneGroup()
+        // The end of the leader would hide the fault, because its group then has none.
+        let leader = try #require(try lab.node("actors-0-of-1", on: 1).status.leader?.id)
+        lab.world.host(leader == 1 ? 2 : 1).crash(losingPower: losesPower)
+        lab.world.host(4).start()
+        for _ in 1...150 {
+            try lab.world.run(for: .milliseconds(100))
+            try #require(readiness.last == false)
+        }
+    }
+
+    @Test("An empty host that was ready is unready for as long as a voter is down")
+    func spareHost() throws {
+        try startOneGroup()
+        try lab.start(4)
+        try #require(readiness == [true, true, true, true] && lab.world.host(4).groups.isEmpty)
+        try lab.kill(1)
+        #expect(readiness == [true, true, false])
+        try lab.start(1)
+        try lab.pass(seconds: 3)
+        #expect(readiness == [true, true, true, true])
+    }
+
+    @Test("An empty host that cannot call a voter is ready while the others reach that voter")
+    func spareHostBehindBrokenLink() throws {
+        try startOneGroup()
+        let leader = try #require(try lab.node("actors-0-of-1", on: 1).status.leader?.id)
+        let follower: NodeID = leader == 1 ? 2 : 1
+        lab.world.wires.cuts = [[follower, 4]]
+        try lab.start(4)
+        try lab.pass(seconds: 10)
+        #expect(readiness.last == true)
+        try lab.kill(follower)
+        #expect(readiness.last == false)
+    }
 }

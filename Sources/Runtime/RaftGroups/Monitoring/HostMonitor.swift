@@ -12,7 +12,7 @@ internal import RaftStorage
 /// state machine has stalled.
 ///
 /// Readiness ignores an election of a few seconds. After its start, a host of actors also waits until the groups of
-/// which it has no replica have `replicaCount` running voters.
+/// which it has no replica have `replicaCount` running voters. An empty host is unready whenever one has fewer.
 actor HostMonitor<Machine: StateMachine>: HostActor {
     enum Message: Sendable {
         case start
@@ -213,7 +213,7 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
             status.fullHosts =
                 [id] + connections.sortedPeers.filter { $0.isReachable && $0.beat?.isStalled == true }.map(\.id)
         }
-        let readiness = inventory.take(found.lacking, mayRead: !elections.isOverloaded)
+        let readiness = inventory.take(found.lacking, links: links, mayRead: !elections.isOverloaded)
         status.missingCount = readiness.missingCount
         status.lack = readiness.lack ?? lackOfLinks
         if status.lack == nil { hasBeenReady = true }

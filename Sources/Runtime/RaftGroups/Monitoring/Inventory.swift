@@ -5,6 +5,9 @@ internal import Raft
 ///
 /// An emptied host cannot tell that from its own disk, because only the leaders know which groups name it. So it asks about
 /// the groups of its layout, and about those whose members call it.
+///
+/// A host without any replica keeps asking, because it is the spare for a voter that fails later. Other hosts do not, or one
+/// failure would make all of them unready.
 actor Inventory<Machine: StateMachine>: HostActor {
     enum Message: Sendable {
         /// See ``ReplicaEvent`` for these two.
@@ -46,6 +49,7 @@ actor Inventory<Machine: StateMachine>: HostActor {
     private var questionCount = 0
     /// Where the next scan goes on, so that all names get their turn.
     private var position = 0
+    private var lastingBreaks: Set<BrokenLink> = []
 
     init(_ context: HostContext, replicas: ReplicaManager<Machine>, deletedNames: DeletedNames) {
         self.context = context
@@ -89,15 +93,22 @@ actor Inventory<Machine: StateMachine>: HostActor {
     /// Asks about what is in doubt, and returns what is known so far.
     ///
     /// - Parameter mayRead: false if the host is too busy for reads that find out whether replicas have caught up.
-    nonisolated func take(_ lacking: [Item], mayRead: Bool) -> Finding {
-        onLoop { $0.update(lacking, mayRead: mayRead) }
+    nonisolated func take(_ lacking: [Item], links: LinkHistory, mayRead: Bool) -> Finding {
+        onLoop { $0.update(lacking, links: links, mayRead: mayRead) }
     }
 
-    private func update(_ lacking: [Item], mayRead: Bool) -> Finding {
+    /// How many running voters a group must have to do without this host; 0 if the planner gives it no replicas.
+    private var wantedVoterCount: Int {
+        let isPlaced = settings.movesActorGroups && !phase.isDrained && !connections.beat.isRetired
+        return isPlaced ? settings.layout?.replicaCount ?? 0 : 0
+    }
+
+    private func update(_ lacking: [Item], links: LinkHistory, mayRead: Bool) -> Finding {
+        lastingBreaks = links.lasting
         noteConnections()
-        if !hasListedLayout {
+        if !hasListedLayout || wantedVoterCount > 0 && replicas.all.isEmpty {
+            for name in settings.layout?.names ?? [] { noteAbsent(name, isLikelyNeeded: !hasListedLayout) }
             hasListedLayout = true
-            for name in settings.layout?.names ?? [] { noteAbsent(name, isLikelyNeeded: true) }
         }
         for name in absent.keys where replicas[name] != nil { absent[name] = nil }
         let items = lacking + absent.values
@@ -168,10 +179,9 @@ actor Inventory<Machine: StateMachine>: HostActor {
         inquire(about: name) { [self] reports in
             questionCount -= 1
             guard absent[name] != nil else { return }
-            let isPlaced = settings.movesActorGroups && !phase.isDrained && !connections.beat.isRetired
             let claim = InventoryRules.claim(
                 on: id, reports, isRequired: settings.layout?.index(of: name) != nil,
-                wantedCount: isPlaced ? settings.layout?.replicaCount ?? 0 : 0, isRunning: connections.links.isRunning)
+                wantedCount: wantedVoterCount, lastingBreaks: lastingBreaks)
             absent[name] = claim.map { Item(name: name, reason: .other($0)) }
         }
     }

@@ -4,11 +4,16 @@ internal import Raft
 enum InventoryRules {
     /// Why a group needs a host that has no replica of it; nil if it does not.
     ///
+    /// A voter counts if its replica is among the answers. That another host reaches it is not enough, because beats go on
+    /// saying so for a while after it has stopped.
+    ///
     /// - Parameters:
     ///   - isRequired: whether the group must exist.
     ///   - wantedCount: the host is due to get a replica while the group has fewer running voters than this.
+    ///   - lastingBreaks: see ``LinkHistory/lasting``. A voter behind such a link cannot answer, but the others have reached
+    ///     it for longer than an old beat lasts.
     static func claim(
-        on host: NodeID, _ reports: Reports, isRequired: Bool, wantedCount: Int, isRunning: (NodeID) -> Bool
+        on host: NodeID, _ reports: Reports, isRequired: Bool, wantedCount: Int, lastingBreaks: Set<BrokenLink>
     ) -> String? {
         guard let leader = EndingRules.leader(in: reports), let configuration = leader.report.configuration else {
             let isNamed = EndingRules.living(in: reports).contains { $0.report.configuration?.isVoter(host) == true }
@@ -17,10 +22,13 @@ enum InventoryRules {
         if configuration.hasEnded { return nil }
         // Also a learner: it may have been a voter whose refill was cut short.
         if configuration.contains(host) || configuration.voters.count < wantedCount { return "it has no replica" }
-        let silent = configuration.voters.filter { !isRunning($0) }
+        let answering = Set(EndingRules.living(in: reports).map(\.host))
+        let silent = configuration.voters.filter {
+            !answering.contains($0) && !lastingBreaks.contains(BrokenLink(from: host, to: $0))
+        }
         guard let first = silent.first, configuration.voters.count - silent.count < wantedCount else { return nil }
         return
-            "it has no replica, and host \(first) does not answer; start that host, or retire it with `raft group replace-host`"
+            "it has no replica, and that on host \(first) does not answer; start that host, or retire it with `raft group replace-host`"
     }
 
     /// Asks ``StopRules`` whether a broken link of a host keeps another member of a group from stopping.
