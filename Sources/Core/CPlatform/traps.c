@@ -39,6 +39,8 @@ static request requests[64];
 static _Atomic unsigned request_count;
 static int requests_pipe[2] = {-1, -1};
 static _Atomic int fatal_signal;
+// A forked child shares the marks with this process, and must not set them.
+static pid_t listening_process;
 static pthread_key_t stack_key;
 static _Thread_local bool has_stack __attribute__((tls_model("initial-exec")));
 
@@ -106,9 +108,12 @@ static void handle(int number, siginfo_t *info, void *context) {
         await_report(trap);
         alarm(earlier_deadline_seconds);
     }
-    errno = error;
     const struct sigaction *next = &earlier[number];
     const bool is_unhandled = next->sa_handler == SIG_DFL || next->sa_handler == SIG_IGN;
+    // The next start should still know of a trap. A fault that may be mended is none, and any code can lack memory.
+    const bool is_fatal = is_unhandled || (number != SIGSEGV && number != SIGFPE);
+    if (has_trapped && !trap.scope && is_fatal && !trap.lacks_memory && getpid() == listening_process) marker(NULL);
+    errno = error;
     if (is_unhandled && has_trapped && getpid() == 1) end_process(0);
     if (is_unhandled || next->sa_flags & SA_RESETHAND) {
         // A fault happens again when this handler returns, but a breakpoint need not.
@@ -128,6 +133,7 @@ static void free_stack(void *stack) {
 }
 
 static void install(void) {
+    listening_process = getpid();
     pthread_key_create(&stack_key, free_stack);
     uintptr_t thread;
     if (raft_pipe(requests_pipe) == 0) raft_thread_start(stack_size, &thread, NULL, serve_requests);

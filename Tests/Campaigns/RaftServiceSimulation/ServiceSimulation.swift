@@ -8,7 +8,7 @@ package struct ServiceSimulation {
     private static var ofOperations: [any Episode.Type] {
         [
             PassingFaults.self, RollingRelease.self, RepeatedKills.self, RepeatedKills.self, LackOfMemory.self,
-            FillingDisks.self,
+            FillingDisks.self, OperatorsHold.self,
             ChangedZone.self, JoinBehindBrokenLink.self, ReturningHost.self, DamagedDirectory.self,
         ]
     }

@@ -25,6 +25,15 @@ struct TrapTests {
         }
     }
 
+    private struct Notifier: Application, Codable {
+        typealias Effect = Int
+        var hasRequested = false
+        mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
+            if !exchange(&hasRequested, with: true) { context.request(command.amount) }
+            return 0
+        }
+    }
+
     /// The process that traps runs the test again, and must use the same directory.
     private func directory(_ name: String) -> String {
         let owner = ProcessInfo.processInfo.environment["RAFT_TRAP_MARK"] == nil ? getpid() : getppid()
@@ -75,6 +84,35 @@ struct TrapTests {
         Shares.divisor.withLock { $0 = 2 }
         let total = try await add(0, inVersion: 3)
         #expect(total == 4)
+    }
+
+    @Test("An effect that traps in a callback is held after its second trap")
+    func callback() async throws {
+        let (lab, directory) = (try RuntimeLab(), directory("callback"))
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let (files, logger) = (lab.files(1), lab.logger)
+        @Sendable func run(_ body: @escaping @Sendable (ApplicationNode<Notifier>) async throws -> Void) async throws {
+            try await withRaftNode(
+                id: 1, directory: directory, application: Notifier(), listen: "127.0.0.1:0", tls: files,
+                members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: logger, body)
+        }
+        for _ in 1...2 {
+            try await requireTrap {
+                try await run { node in
+                    try await node.untilLeader()
+                    try await node.propose(.init(amount: 0))
+                    try await node.performEffects { divisor, _ in
+                        _ = await withCheckedContinuation { done in
+                            DispatchQueue.global().async { done.resume(returning: 100 / divisor) }
+                        }
+                    }
+                }
+            }
+        }
+        try await run { node in
+            try await node.untilLeader()
+            #expect(node.raft.traps?.holds.map(\.subject.activity) == [.effect])
+        }
     }
 
     @Test("The next start names the entry, passes over it, refuses its command, and keeps everything else")

@@ -13,7 +13,9 @@ extension SharedServices: ProcessServices {
     }
 
     package func openMarks(build: String) -> ProcessMarks? {
-        ProcessMarks.open(in: directory.path, build: build, mayHandleFaults: settings.changesProcess)
+        let marks = ProcessMarks.open(in: directory.path, build: build, mayHandleFaults: settings.changesProcess)
+        if let scopes = marks?.scopes { onClose(UnscopedTraps.shared.add(scopes)) }
+        return marks
     }
     package func carry(_ holds: HoldExchange) { revocations.exchange.carry(holds) }
     package func endProcess(after delay: Duration) { loop.after(delay, Block { _exit(1) }) }
@@ -22,9 +24,11 @@ extension SharedServices: ProcessServices {
         // The first use of each allocates, which the signal handler must not do.
         _ = TrapScope.ofCaller
         _ = WakeupBatch.ofThisThread
+        _ = UnscopedTraps.shared
         raft_trap_listen(
             { trap in
-                guard let trap, let scope = TrapScope.ofCaller else { return }
+                guard let trap else { return UnscopedTraps.shared.mark() }
+                guard let scope = TrapScope.ofCaller else { return }
                 if !trap.pointee.lacks_memory { trap.pointee.is_named = scope.markTrap() }
                 trap.pointee.scope = Unmanaged.passRetained(scope).toOpaque()
                 trap.pointee.wakeups = WakeupBatch.ofThisThread

@@ -2,8 +2,8 @@ struct HeldAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add", abstract: "Hold all messages, queries, timers or effects of one name.",
         discussion: """
-            Clients are refused, and accepted work waits, as after traps for three actors. The hold ends when another release \
-            runs everywhere, or with `raft held retry`. The name is not checked. Timers need cluster version 5.
+            Clients are refused, and accepted work waits, as after traps for three actors. The hold outlasts releases, and \
+            ends only with `raft held retry`. The name is not checked. Timers need cluster version 5.
 
             \(Failure.exitCodeHelp)
             """)

@@ -1,7 +1,8 @@
 /// Decides what is held, and for how long. Pure, and the same for messages, timers, queries and effects.
 ///
-/// A trap holds that call to that actor. Traps for three actors hold the call's name for all. A hold ends when another
-/// release runs on every member, because until then the call could still reach the code that has trapped.
+/// A trap holds that call to that actor. Traps for three actors hold the call's name for all. Such a hold ends when another
+/// release runs on every member, because until then the call could still reach the code that has trapped. An operator's hold
+/// ends only by an operator, because no release knows its reason.
 enum HoldRules {
     /// After traps in this many actors, the fault is assumed to be in the code and not in their data.
     static let actorLimit = 3
@@ -22,7 +23,7 @@ enum HoldRules {
     static func hold(ofName subject: TrapSubject, among held: [Trap]) -> Trap? {
         guard !subject.family.isEmpty else { return nil }
         let family = held.filter { $0.subject.activity == subject.activity && $0.subject.family == subject.family }
-        if let ordered = family.first(where: \.subject.isName) { return ordered }
+        if let ordered = family.first(where: \.isByOperator) { return ordered }
         guard Set(family.map { [$0.cluster, $0.subject.key] }).count >= actorLimit else { return nil }
         // If a hang completes the count, the hold may soon end, and clients should repeat their calls.
         return (family.first { $0.subject.failure == .hang } ?? family[0]).ofWholeName
@@ -36,13 +37,13 @@ enum HoldRules {
         }
     }
 
-    /// Ends the holds whose release is gone.
+    /// Ends the holds of traps whose release is gone.
     ///
     /// - Parameter releases: those of all members.
     static func endHolds(_ traps: inout [Trap], running releases: [Release]) {
         guard releases.allSatisfy(\.isVersionInForce) else { return }
         let builds = Set(releases.map(\.build))
-        for at in traps.indices {
+        for at in traps.indices where !traps[at].isByOperator {
             if traps[at].state == .sharedBeforeVersion { traps[at].state = .released }
             if traps[at].state == .shared, !builds.contains(traps[at].build) { traps[at].state = .superseded }
         }
@@ -70,9 +71,10 @@ enum HoldRules {
                 if traps.count(where: { $0.state == .diverged }) < TrapLedger.maximumDivergenceCount {
                     traps.append(trap)
                 }
-            } else if trap.state.isShared, traps.count(where: \.state.isShared) < TrapLedger.maximumCount / 2 {
-                // Without the limit, full ledgers would forget and learn the same holds without end.
-                traps.append(trap)
+            } else if trap.state.isShared {
+                // Without the limit, full ledgers would forget and learn the same traps without end.
+                let hasRoom = traps.count(where: \.state.isShared) < TrapLedger.maximumCount / 2
+                if hasRoom || trap.isByOperator { traps.append(trap) }
             }
         }
     }

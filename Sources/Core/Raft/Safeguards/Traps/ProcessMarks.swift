@@ -56,6 +56,7 @@ package struct ProcessMarks: Sendable {
         var seen: Set<ProcessEnd.Work> = []
         end.suspects = running.filter { seen.insert($0).inserted }
         end.hasUnnamedTrap = ending == .trapped
+        end.hasUnscopedTrap = ending == .trappedOutsideScopes
         return end
     }
 }

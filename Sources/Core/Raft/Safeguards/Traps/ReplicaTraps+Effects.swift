@@ -12,16 +12,21 @@ extension ReplicaTraps {
 
     /// Marks an attempt as running, until ``end(_:)``.
     ///
+    /// After a trap outside all scopes, a trial begins without a pause, and no other effect begins during it. Otherwise newer
+    /// effects with the same bug would end each process before the trial, or have the wrong effect blamed.
+    ///
     /// - Throws: if it must wait for another ``holdsRevision``.
     package func begin(effect subject: TrapSubject) throws(RaftError) -> EffectMark {
         if let refusal = refusal(of: subject) { throw refusal }
         let work = ProcessEnd.Work(cluster: cluster, subject: subject)
         let endCount = ledger.endCount(during: work)
-        if endCount > 0, ledger.delays(work) {
+        if endCount > 0, !ledger.followsUnscopedTrap, ledger.delays(work) {
             throw RaftError(
                 .unavailable, "\(endCount) processes have ended during it, so it is tried again after a pause")
         }
-        if endCount >= Self.endCountOfTrial, !ledger.beginTrial() {
+        let mustWait =
+            endCount >= Self.endCountOfTrial ? !ledger.beginTrial() : ledger.followsUnscopedTrap && ledger.awaitsTrial()
+        if mustWait {
             throw RaftError(
                 .unavailable, "the process has ended twice during several effects, so they run one at a time")
         }

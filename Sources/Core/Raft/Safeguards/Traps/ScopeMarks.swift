@@ -8,6 +8,7 @@ package final class ScopeMarks: @unchecked Sendable {
         case trapped
         /// The trap is in the ledger, or the process has ended on purpose.
         case explained
+        case trappedOutsideScopes
     }
 
     enum Use: UInt8 {
@@ -65,7 +66,14 @@ package final class ScopeMarks: @unchecked Sendable {
     /// Async-signal-safe.
     func markTrap(in slot: Slot?) {
         if let slot { memory[slot] = Use.trapped.rawValue }
-        if memory[Self.endingOffset] == Ending.unknown.rawValue { memory[Self.endingOffset] = Ending.trapped.rawValue }
+        mark(.trapped)
+    }
+
+    /// Async-signal-safe.
+    package func markUnscopedTrap() { mark(.trappedOutsideScopes) }
+
+    private func mark(_ ending: Ending) {
+        if memory[Self.endingOffset] == Ending.unknown.rawValue { memory[Self.endingOffset] = ending.rawValue }
     }
 
     /// Clears everything that runs of the suspicion of having ended this process.

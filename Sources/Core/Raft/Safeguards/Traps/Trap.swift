@@ -23,7 +23,7 @@ package struct Trap: Hashable, Sendable {
         case released
         /// Not held: the code was merely slow, or running when a process ended. Each such record lengthens its next pause.
         case suspected
-        /// Held by all processes, until another release runs everywhere.
+        /// Held by all processes, until another release runs everywhere or an operator ends it. See ``HoldRules``.
         case shared
         /// The same, but the build's version was not in force yet. So the same build with that version is another release.
         case sharedBeforeVersion
@@ -57,6 +57,9 @@ package struct Trap: Hashable, Sendable {
     /// Nil unless it was applying an entry that is still in the log.
     package var place: Place?
     package var state = State.local
+
+    /// Whether a record is an operator's hold. No other record is about a whole name: that of three traps is computed.
+    var isByOperator: Bool { subject.isName }
 
     /// The same on all members for the same subject.
     package var id: String { Self.id(of: subject, in: cluster) }

@@ -26,6 +26,9 @@ extension TrapLedger {
         }
     }
 
+    /// Whether a suspected effect has its turn. The observers of holds are told when that ends.
+    func awaitsTrial() -> Bool { waits(until: trialEnd.withLock { $0 }) }
+
     private func waits(until due: Duration) -> Bool {
         guard uptime.withLock({ $0 }) < due else { return false }
         nextRetry.withLock { $0 = min($0 ?? due, due) }

@@ -2,7 +2,7 @@ internal import Synchronization
 
 /// The traps that a process knows of, for all its replicas, and the program's code that runs at the moment.
 package final class TrapLedger: Sendable {
-    /// Beyond this count the oldest traps are forgotten, except those whose entries are still in a log.
+    /// Beyond this count the oldest traps are forgotten, except those whose entries are still in a log, and an operator's holds.
     static let maximumCount = 512
 
     let build: String
@@ -10,6 +10,8 @@ package final class TrapLedger: Sendable {
     let scopes: ScopeMarks?
     /// Whether all code is named in the ``scopes`` before it runs. That is slow, so it takes a trap that left no name.
     let writesNames: Bool
+    /// Whether a trap outside all scopes has ended the last process. Suspected effects then run alone, to find its cause.
+    let followsUnscopedTrap: Bool
     /// Makes the calling thread able to handle a trap.
     let prepareThread: @Sendable () -> Void
     /// Hears that the process is about to end because of a trap outside an entry.
@@ -23,7 +25,7 @@ package final class TrapLedger: Sendable {
     let uptime = Locked(Duration.zero)
     /// When the first effect that is delayed may run.
     let nextRetry = Locked<Duration?>(nil)
-    /// Until when an effect that was running during two crashes keeps others like it waiting.
+    /// Until when an effect that was running during two crashes keeps others waiting.
     let trialEnd = Locked(Duration.zero)
     let newDivergences = Locked<[Trap]>([])
     /// Grows whenever a hold begins or ends.
@@ -51,6 +53,8 @@ package final class TrapLedger: Sendable {
         self.prepareThread = prepareThread
         self.save = Locked(Saver(write: save))
         self.traps = Locked(traps)
+        let lastEnd = lastEnd.blamingRepeatedSuspect(among: traps, of: build)
+        followsUnscopedTrap = lastEnd.hasUnscopedTrap
         suspectedEntries = lastEnd.suspects.filter { $0.entry != nil }
         writesNames = lastEnd.hasUnnamedTrap
         random = Locked(RandomSource(seed: seed))
@@ -107,9 +111,9 @@ package final class TrapLedger: Sendable {
         held.contains { ($0.subject.isSame(.applyingRun) || $0.subject.isSame(.restoringState)) && $0.group == group }
     }
 
-    /// Holds a name for an operator, as if it had trapped for three actors.
+    /// Holds a name for an operator, until ``release(_:)``.
     ///
-    /// A rise of the version alone does not end it: unlike a trap, the reason would not bring the hold back.
+    /// Each build records it anew, because members before 0.8.0 end a hold whose build runs nowhere.
     package func hold(_ activity: TrapSubject.Activity, named name: String) -> Trap {
         let subject = TrapSubject(activity, name: name, because: "an operator has asked for that")
         let trap = Trap(number: drawNumber(), cluster: "", build: build, subject: subject, state: .shared)
@@ -148,7 +152,7 @@ package final class TrapLedger: Sendable {
             body(&changed)
             while changed.count > Self.maximumCount,
                 let old = changed.firstIndex(where: { $0.place == nil && !isHeld($0) && $0.state != .diverged })
-                    ?? changed.firstIndex(where: { $0.place == nil })
+                    ?? changed.firstIndex(where: { $0.place == nil && !$0.isByOperator })
             {
                 changed.remove(at: old)
             }

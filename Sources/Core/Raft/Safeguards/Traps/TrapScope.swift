@@ -163,8 +163,9 @@ extension Trap {
 
     /// Clients repeat the call only during a hang, which may still end.
     var refusal: RaftError {
-        RaftError(
-            subject.failure == .hang ? .unavailable : .invalidConfiguration, "\(summary). \(Self.remedy) \(id)`",
-            isHeld: true)
+        let exception = subject.isName ? "; only that command ends an operator's hold" : ""
+        return RaftError(
+            subject.failure == .hang ? .unavailable : .invalidConfiguration,
+            "\(summary). \(Self.remedy) \(id)`\(exception)", isHeld: true)
     }
 }

@@ -74,9 +74,38 @@ struct HoldExchangeTests {
         #expect(hosts.allSatisfy { $0.traps.ledger.divergences.isEmpty })
     }
 
-    @Test("A hold lasts until all run another build with its version, and a rollback brings it back")
+    @Test("An operator's hold outlasts releases and the holds of traps, until an operator ends it")
+    func operatorsHold() throws {
+        hosts[0].traps.record(.redeem("ann"), at: nil)
+        let hold = hosts[1].traps.ledger.hold(.command, named: "redeem")
+        for build in ["b", "c"] {
+            for host in hosts {
+                try host.restart(build: build)
+                settle()
+                #expect(hosts.allSatisfy { $0.holds(.redeem("ann")) && $0.holds(.redeem("zoe")) })
+            }
+        }
+        #expect(hosts.allSatisfy { $0.traps.ledger.held == [hold] })
+        _ = hosts[2].traps.ledger.release(hold.id)
+        settle()
+        #expect(holderCount == 0)
+    }
+
+    @Test("A full ledger neither forgets an operator's hold nor refuses to learn it")
+    func fullLedger() {
+        let hold = hosts[0].traps.ledger.hold(.effect, named: "ship")
+        let traps = (0...TrapLedger.maximumCount).map {
+            Trap(number: UInt64($0), cluster: "", build: "a", subject: .redeem("\($0)"), state: .shared)
+        }
+        for host in hosts.prefix(2) { host.traps.ledger.change { $0 += traps } }
+        #expect(hosts[0].traps.ledger.held.contains(hold))
+        hosts[1].traps.ledger.change { HoldRules.merge([hold], into: &$0) }
+        #expect(hosts[1].traps.ledger.held.contains(hold))
+    }
+
+    @Test("The hold of a trap lasts until all run another build with its version, and a rollback brings it back")
     func rollout() throws {
-        _ = hosts[1].traps.ledger.hold(.command, named: "redeem")
+        for actor in ["ann", "bob", "eve"] { hosts[1].traps.record(.redeem(actor), at: nil) }
         for host in hosts {
             try host.restart(build: "b", version: 2)
             settle()

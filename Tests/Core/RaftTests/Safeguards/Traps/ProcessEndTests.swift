@@ -99,6 +99,42 @@ struct ProcessEndTests {
         }
     }
 
+    private func trapOutsideScopes(during effects: TrapSubject...) throws {
+        for effect in effects { _ = try machine.traps.begin(effect: effect) }
+        machine.marks.scopes.markUnscopedTrap()
+        try machine.restart()
+    }
+
+    @Test("The second trap in a callback holds the effect that was running during both, on all members")
+    func callback() throws {
+        try trapOutsideScopes(during: large)
+        #expect(!machine.traps.isHolding)
+        try trapOutsideScopes(during: large, small)
+        #expect(machine.holds(large) && !machine.holds(small))
+        #expect(machine.traps.ledger.held.map(\.state) == [.shared])
+    }
+
+    @Test("Traps in other code hold no effect that has returned in between")
+    func unrelatedTraps() throws {
+        for _ in 1...3 {
+            try trapOutsideScopes(during: large)
+            machine.traps.end(try machine.traps.begin(effect: large))
+        }
+        #expect(!machine.traps.isHolding)
+    }
+
+    @Test("After traps in a callback, several suspects run alone and at once, so that only the culprit is held")
+    func callbackAmongOthers() throws {
+        let newer = TrapSubject.redeem("newer", as: .effect)
+        for _ in 1...2 { try trapOutsideScopes(during: small, large) }
+        #expect(!machine.traps.isHolding)
+        let first = try machine.traps.begin(effect: small)
+        for other in [large, newer] { #expect(throws: RaftError.self) { try machine.traps.begin(effect: other) } }
+        machine.traps.end(first)
+        try trapOutsideScopes(during: newer, large)
+        #expect([small, large, newer].map(machine.holds) == [false, true, false])
+    }
+
     @Test("A suspect that never returns only delays the others")
     func stuckSuspect() throws {
         for _ in 1...2 {
