@@ -42,6 +42,9 @@ package final class SnapshotReads: Sendable {
     /// The number of open snapshot files.
     package var openCount: Int { readings.withLock { $0.count } }
 
+    /// Opens a snapshot that is about to be read. Two newer ones could remove it before its first piece is requested.
+    func hold(_ id: SnapshotID) { loop.post(Block { [self] in _ = try? reader(of: id) }) }
+
     /// Reads one piece of up to ``pieceBytes`` bytes. At or after the end of the snapshot, the piece is empty.
     ///
     /// - Parameter done: called on the loop, with nil if the snapshot does not exist; its errors are `.overloaded`,

@@ -162,7 +162,12 @@ extension AdminService {
     /// A new leader may not have applied what its predecessor has acknowledged, and an old one may have been replaced. A
     /// linearizable read rules out both. A leader tries it unasked, for the sake of backups by earlier releases.
     private func makeSnapshot(_ request: TriggerSnapshotRequest, for call: ServerCall) {
-        let build: @Sendable () -> Void = { node.triggerSnapshot { Self.answer(call, $0) } }
+        let build: @Sendable () -> Void = {
+            node.triggerSnapshot { built in
+                if request.mustBeComplete, case .success(let manifest) = built { snapshots.hold(manifest.id) }
+                Self.answer(call, built)
+            }
+        }
         guard request.mustBeComplete || node.withStatus({ $0.role == .leader }) else {
             return node.afterCatchingUp(build)
         }

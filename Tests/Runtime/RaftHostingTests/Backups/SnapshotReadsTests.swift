@@ -48,6 +48,17 @@ struct SnapshotReadsTests {
         #expect(reads.openCount == 1)
     }
 
+    @Test("A snapshot that was made for a backup can be read although newer ones have pushed it out")
+    func held() throws {
+        try add(1)
+        reads.hold(Self.id(1))
+        loop.run()
+        try add(2)
+        try add(3)
+        try store.prune(endingBefore: 0)
+        #expect(try read(1)??.get().bytes.count == 10)
+    }
+
     @Test("An open snapshot can be read to its end after its removal, unless the reader pauses for too long")
     func removed() throws {
         try add(1)
