@@ -6263,7 +6263,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[17] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[18] =
 {
   {
     "group",
@@ -6469,9 +6469,22 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "cluster_version",
+    24,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, cluster_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
+  17,   /* field[17] = cluster_version */
   12,   /* field[12] = durable_zones */
   8,   /* field[8] = generation */
   0,   /* field[0] = group */
@@ -6493,7 +6506,7 @@ static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 20, 13 },
-  { 0, 17 }
+  { 0, 18 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6503,7 +6516,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  17,
+  18,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   2,  raft__admin__v1__replica__number_ranges,

@@ -1205,10 +1205,14 @@ struct  Raft__Admin__V1__Replica
    * Its newest configuration has two sets of voters, which `voters` lists together. Never set before 0.7.0.
    */
   protobuf_c_boolean is_joint;
+  /*
+   * The cluster version of its group. 0 while it does not know that, and before 0.8.0.
+   */
+  uint64_t cluster_version;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0 }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse

@@ -110,6 +110,8 @@ package struct GroupList: Hashable, MappedMessage {
         package var recordedZone: String?
         /// Whether its newest configuration has two sets of voters, which ``voters`` lists together.
         package var isJoint = false
+        /// That of its group. 0 while it does not know that, and before 0.8.0.
+        package var clusterVersion: UInt64 = 0
 
         package init(of group: String) { self.group = group }
     }
@@ -246,5 +248,6 @@ extension GroupList.Replica: MappedMessage {
         field(&durableZones, &message.durable_zones)
         field(&recordedZone, &message.recorded_zone)
         field(&isJoint, &message.is_joint)
+        field(&clusterVersion, &message.cluster_version)
     }
 }

@@ -69,6 +69,7 @@ extension GroupList.Replica {
         learners = node.configuration?.learners.filter { $0 != ClusterConfiguration.endMark } ?? []
         durableZones = UInt64(clamping: node.configuration?.policy.durableZones ?? 1)
         isJoint = node.configuration?.isJoint == true
+        clusterVersion = UInt64(node.configuration?.policy.version.rawValue ?? 0)
         recordedZone = node.configuration?.zone(of: node.id)
         problem = Self.problem(of: node)
         if node.role == .stopped, node.stopReason == nil {

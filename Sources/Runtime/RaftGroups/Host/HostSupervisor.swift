@@ -102,7 +102,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
     // MARK: Start, beat and stop
 
     private func start(_ hooks: HostHooks<Machine>, _ done: @escaping @Sendable () -> Void) {
-        if log.openedAt == 0, template.raisesClusterVersion { memory.makeDurable() }
+        if log.openedAt == 0, template.raisesClusterVersion || settings.layout != nil { memory.makeDurable() }
         if !memory.isDurable {
             logger.notice(
                 "keeping the format of 0.3.0 while the version is held, or a host is older or does not answer")

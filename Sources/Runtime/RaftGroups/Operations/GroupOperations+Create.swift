@@ -36,10 +36,11 @@ extension GroupOperations {
     }
 
     /// A new group of actors begins with the newest versions. Its first messages would otherwise be refused, or be treated
-    /// as by the first release.
+    /// as by the first release. That is so even if the version is held, because there is no release to go back to.
     private var firstPolicy: ClusterConfiguration.Policy {
-        guard settings.layout != nil, template.raisesClusterVersion else { return .init() }
-        let common = connections.peers.values.reduce(ClusterVersion.ofActors) { min($0, $1.beat?.version ?? .first) }
+        guard settings.layout != nil else { return .init() }
+        let own = min(ClusterVersion.ofActors, template.environment.supportedVersion)
+        let common = connections.peers.values.reduce(own) { min($0, $1.beat?.version ?? .first) }
         guard common >= .idempotencyKeys || template.applicationVersion > 0 else { return .init() }
         return .init(
             version: common >= .idempotencyKeys ? common : .places, applicationVersion: template.applicationVersion)

@@ -221,7 +221,7 @@ struct GroupTable {
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
         let links = BrokenLink.sentences(brokenLinks, noun: "host").map { $0 + "\n" }.joined()
-        let risks = zoneRisks.map { $0 + "\n" }.joined()
+        let risks = (zoneRisks + [versionNote].compactMap(\.self)).map { $0 + "\n" }.joined()
         let parts = [
             top, links, risks, backupNotes + trustNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
@@ -285,7 +285,7 @@ struct GroupTable {
         return [
             .init("hosts", .array(hosts)), .init("groups", .array(groups)), .init("differences", differences),
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
-            .init("zoneRisks", .array(zoneRisks.map { .string($0) })),
+            .init("zoneRisks", .array(zoneRisks.map { .string($0) })), .init("versionNote", .string(versionNote)),
         ]
     }
 }
