@@ -34,7 +34,8 @@ public protocol NodeProgram: StateMachine {
     /// Runs on every node once it has started, except on a witness. Do the program's own work here.
     ///
     /// There may be no leader yet. The node continues if this returns. It exits with 1 if this throws, unless the error is
-    /// a hold after a trap. A signal to stop cancels it, and the node serves until it has ended.
+    /// a hold after a trap. After `unsupportedByMembers`, as during a rollout, it is called again every few seconds.
+    /// A signal to stop cancels it, and the node serves until it has ended.
     ///
     /// Under `dev` all nodes share a machine, so derive a port of your own from `node.configuration.id`.
     static func run(on node: RaftNode<Self>) async throws

@@ -184,9 +184,12 @@ struct ActorProgramTests {
         var hosts = try (1...3).map { try start($0, "--bootstrap") }
         for host in hosts { try await expect("ready: every group", from: host) }
         #expect(try await service.count() == "tea: 1\n")
+        // A new service has all guarantees, although its version is held.
+        let status = try await admin("status").text
+        #expect(status.contains("groups: 32") && !status.contains("not all guarantees"), "\(status)")
         try await eventually("the version is raised") {
-            try await admin("cluster version 4").text.hasPrefix(
-                "the lowest versions of 32 groups:\ncluster version 4\n")
+            try await admin("cluster version 7").text.hasPrefix(
+                "the lowest versions of 32 groups:\ncluster version 7\n")
         }
         let backup = try await admin("group backup")
         let path = try #require(backup.text.split(separator: " ").last?.dropLast(), "\(backup.errors)")

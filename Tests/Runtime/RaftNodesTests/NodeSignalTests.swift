@@ -20,6 +20,24 @@ private struct Stubborn: NodeProgram, Codable {
     }
 }
 
+private struct Early: NodeProgram, Codable {
+    struct Nothing: ReplicatedCommand, Codable {}
+
+    static let runCount = Locked(0)
+
+    mutating func apply(_ command: Nothing, at id: LogID) {}
+
+    /// Is refused at first, as during a rollout.
+    static func run(on node: RaftNode<Early>) async throws {
+        let count = runCount.withLock { count in
+            count += 1
+            return count
+        }
+        guard count > 1 else { throw RaftError(.unsupportedByMembers, "the command needs version 2") }
+        kill(getpid(), SIGTERM)
+    }
+}
+
 /// Each test has a process of its own, because it signals that process.
 @Suite("Signals to a program's node", .processes, .timeLimit(.minutes(10)))
 struct NodeSignalTests {
@@ -38,6 +56,18 @@ struct NodeSignalTests {
         }
         let log = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self)
         #expect(log.contains("run(on:) has not ended"), "\(log)")
+        withExtendedLifetime(directory) {}
+    }
+
+    @Test("Work that has to wait for a rollout begins again, and the node does not exit")
+    func earlyWork() async throws {
+        let directory = try TemporaryDirectory()
+        let arguments = try soleNode(in: directory)
+        let result = await #expect(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            [arguments = arguments as [String]] in await Early.main(arguments)
+        }
+        let log = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self)
+        #expect(log.contains("run(on:) waits for the rollout"), "\(log)")
         withExtendedLifetime(directory) {}
     }
 

@@ -139,7 +139,7 @@ package struct ProgramProcess: Sendable {
     }
 
     private func work(_ served: Served) async throws {
-        do { try await served.work() } catch {
+        do { try await workUntilSupported(served) } catch {
             // Every member would meet the same refusal at every start, and none would be left to end it.
             let reason = (error as? RaftClientError)?.reason
             if reason == .held || reason == .noMemory || (error as? RaftError)?.isHeld == true {
@@ -150,6 +150,22 @@ package struct ProgramProcess: Sendable {
             }
             let isCancellation = error is CancellationError || (error as? RaftError)?.code == .cancelled
             if !isCancellation { logger.notice("run(on:) ended with: \(error)") }
+        }
+    }
+
+    /// Repeats the work while it needs a release that not all members run. An exit would keep the rollout from ever ending.
+    private func workUntilSupported(_ served: Served) async throws {
+        var pause = Duration.seconds(1)
+        while true {
+            do { return try await served.work() } catch {
+                let needsUpgrade =
+                    (error as? RaftClientError)?.reason == .node(.unsupportedByMembers)
+                    || (error as? RaftError)?.code == .unsupportedByMembers
+                guard needsUpgrade else { throw error }
+                logger.warning("run(on:) waits for the rollout, and begins again in \(pause): \(error)")
+            }
+            try await Task.sleep(for: pause)
+            pause = min(pause * 2, .seconds(10))
         }
     }
 
