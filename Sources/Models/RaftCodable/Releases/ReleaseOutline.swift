@@ -20,6 +20,9 @@ package struct ReleaseOutline: @unchecked Sendable {
         var flaws: [String: String] = [:]
         /// For each message that an earlier version has lacked, the version after that one. Nil if there is none.
         var firstVersions: [String: UInt32]?
+        /// The other shapes that messages and replies have had, oldest first. Each has the version that followed it. Nil if
+        /// there is none.
+        var earlierShapes: [String: [KeptShape]]?
         /// Nil if the code cannot be identified, or another start might learn more about the types.
         var origin: ShapeOrigin?
         /// What earlier releases have recorded for the subjects whose probes have failed, oldest first. Nil if there is nothing.
@@ -72,12 +75,12 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     /// Why some types are unchecked, without repetitions.
     package private(set) var probeFailures: [String] = []
-    private var record: Record
+    private(set) var record: Record
     private let code: UInt64?
     private var types: [String: any Codable.Type] = [:]
     private var messages: [String] = []
     /// Whether the library makes the initial states, and restores them from snapshots at any time.
-    private var isOfActors = false
+    private(set) var isOfActors = false
 
     /// - Parameter initial: the state before the first command; nil if each group has its own.
     package init<Machine: StateMachine>(
@@ -145,7 +148,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         messages.append(subject)
         add(message, as: subject)
         // Sessions, idempotency keys and messages between actors store replies.
-        add(reply, as: "the reply to \(subject)")
+        add(reply, as: Self.subject(ofReplyTo: subject))
     }
 
     package mutating func add(_ type: Any.Type, as subject: String) {
@@ -214,22 +217,34 @@ package struct ReleaseOutline: @unchecked Sendable {
     // MARK: New messages
 
     package static func subject(ofMessage name: String, to kind: String) -> String { "message \(name) of \(kind)" }
+    package static func subject(ofReplyTo message: String) -> String { "the reply to \(message)" }
+    static func isMessage(_ subject: String) -> Bool { subject.hasPrefix("message ") }
+    /// Whether it is a message or the reply to one.
+    static func isSent(_ subject: String) -> Bool { isMessage(subject) || subject.hasPrefix("the reply to ") }
 
-    /// The version that each new message needs, whatever its `requiredVersion` says.
-    package var firstVersions: [String: UInt32] { record.firstVersions ?? [:] }
-
-    /// Learns from another outline which messages are new.
+    /// Learns from another outline which messages are new, and which messages and replies have changed. ``ReaderRules``
+    /// keep them out of the log while the service can go back to that release.
     package mutating func noteNewMessages(since other: [UInt8]) {
         guard let other = Self.record(other), other.version <= record.version else { return }
-        var versions = firstVersions
+        var versions = record.firstVersions ?? [:]
         // A second build of a version that is still held may add messages too.
         let next = other.version < record.version ? other.version + 1 : record.version
         for subject in messages {
-            let isNew = other.storedShapes?[subject] == nil && other.shapes[subject] == nil
-            guard let first = isNew ? next : other.firstVersions?[subject], first > 0 else { continue }
+            guard let first = other.lists(subject) ? other.firstVersions?[subject] : next else { continue }
             versions[subject] = max(versions[subject] ?? 0, first)
         }
         record.firstVersions = versions.isEmpty ? nil : versions
+
+        var shapes = record.earlierShapes ?? [:]
+        for (subject, own) in record.storedShapes ?? [:] where Self.isSent(subject) {
+            var found = (shapes[subject] ?? []) + (other.earlierShapes?[subject] ?? [])
+            if let shape = other.storedShapes?[subject] { found.append(KeptShape(version: next, shape: shape)) }
+            // Of the builds of one version, the oldest can decode the least.
+            let oldest = Dictionary(found.filter { $0.shape != own }.map { ($0.version, $0) }) { first, _ in first }
+            let kept = oldest.values.sorted { $0.version < $1.version }.suffix(Self.maximumKeptShapeCount)
+            shapes[subject] = kept.isEmpty ? nil : Array(kept)
+        }
+        record.earlierShapes = shapes.isEmpty ? nil : shapes
     }
 
     // MARK: Comparing
@@ -289,7 +304,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
         return Objection(
             text:
-                "\(message) is new or has grown, but the version is still \(record.version), so it can stop the earlier build; raise `version`, unless that one is not in use yet",
+                "\(message) is new or has grown, but the version is still \(record.version), so the earlier build cannot read a log that holds it; raise `version`, unless that one is not in use yet",
             isDecisive: false)
     }
 
@@ -334,12 +349,14 @@ package struct ReleaseOutline: @unchecked Sendable {
         return (found.path.isEmpty ? "value" : String(found.path.drop { $0 == "." }), found.own, found.other)
     }
 
-    private static func record(_ bytes: [UInt8]) -> Record? {
+    static func record(_ bytes: [UInt8]) -> Record? {
         try? CodedValue.message(Record.self, from: bytes, isStrict: false)
     }
 }
 
 extension ReleaseOutline.Record {
+    func lists(_ subject: String) -> Bool { storedShapes?[subject] != nil || shapes[subject] != nil }
+
     /// Oldest first.
     fileprivate func allShapes(of subject: String) -> [ReleaseOutline.KeptShape] {
         let kept = keptShapes?[subject] ?? []
