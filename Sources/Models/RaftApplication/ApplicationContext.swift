@@ -78,8 +78,8 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// Asks for work outside the cluster. The leader does it at least once, with
     /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.
     ///
-    /// If a changed program requests different effects when it replays an old entry, finished effects stay finished,
-    /// but an unfinished one can run again under another id.
+    /// The leader logs the effects of an entry before it runs them. So an id keeps its value, even if a changed program
+    /// requests other effects for that entry. Below cluster version 7, an unfinished one can then run again under another id.
     ///
     /// - Returns: the id that every attempt gets.
     @discardableResult

@@ -37,8 +37,8 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
         configuration.environment.codesValues = true
-        // The rules for timers, keys and messages depend on it.
-        configuration.environment.wantedVersion = Machine.actorHooks == nil ? .idempotencyKeys : .ofActors
+        // The rules for timers, keys, messages and effects depend on it.
+        configuration.environment.wantedVersion = Machine.Effect.self == Never.self ? .idempotencyKeys : .ofActors
         configuration.environment.isApplication = true
         configuration.environment.knowsAllWaiters = true
         let pressure = MessagePressure()
@@ -47,7 +47,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
             case .bare(let command), .command(let command, _, _):
                 if let refusal = pressure.refusal(of: command, for: Machine.self) { throw refusal }
                 return nil
-            case .upkeep, .repair, .messages:
+            case .upkeep, .repair, .messages, .effects:
                 return "only the leader fires timers, finishes effects and delivers messages"
             }
         }

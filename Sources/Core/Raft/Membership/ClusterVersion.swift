@@ -8,6 +8,7 @@
 /// differences:
 ///
 /// - Below version 7, `write` has no session if the output is no ``ReplicatedOutput``.
+/// - Below version 7, effects are not logged. If replicas or builds request different ones, an id can change its value.
 /// - Below version 5, a timer that has trapped waits for `raft timer resume`, whose `--all` fails if no timer is held.
 /// - Below version 5, a timer that is set for a past time can overtake those that are already due.
 /// - Below version 5, an effect whose `gaveUp` traps is dropped.
@@ -32,14 +33,14 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let peerAddresses = standbys
     /// Idempotency keys of actors, and all that release 0.6.0 writes anew.
     package static let idempotencyKeys = ClusterVersion(rawValue: 5)
-    /// The keys of the effects of one call to an actor do not depend on their order.
+    /// The keys of the effects of one call to an actor follow their sorted values. Only this version does that.
     package static let unorderedEffects = ClusterVersion(rawValue: 6)
-    /// Sessions for outputs that are `Void` or merely `Codable`.
+    /// Sessions for outputs that are `Void` or merely `Codable`, and effects that are logged before they run.
     package static let plainOutputs = ClusterVersion(rawValue: 7)
     /// The newest version that this program can read and write.
     public static let newest = plainOutputs
-    /// The newest version that actors need.
-    package static let ofActors = unorderedEffects
+    /// The newest version that actors need, and applications with effects.
+    package static let ofActors = plainOutputs
 
     public static func < (a: ClusterVersion, b: ClusterVersion) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }

@@ -65,9 +65,8 @@ public struct ActorContext<Target: ReplicatedActor> {
 
     /// Asks for work outside the actor. The host that leads its group does it at least once.
     ///
-    /// The keys of one call's effects depend on their values, and not on their order. So two effects of one call and
-    /// case can swap keys if they contain a `UUID()`, or if a release changes their values without `if
-    /// context.version`.
+    /// That host logs the effects of a call before it runs them, so a key always belongs to one value. If another replica
+    /// or build requests other effects for the same call, the logged ones count.
     public mutating func request(_ effect: Target.Effect) { requests.effects.append(effect) }
 
     /// Sends a message to another actor, or to this one. It is applied exactly once, after this actor's earlier messages to

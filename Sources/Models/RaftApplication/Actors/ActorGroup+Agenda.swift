@@ -44,7 +44,7 @@ extension ActorGroup {
             return limits
         }
 
-        /// Orders the effects of one call, so that a loop over a `Set` gives each the same key on every replica.
+        /// Orders the effects of one call in the entries of ``ClusterVersion/unorderedEffects``.
         var rank: [UInt8] {
             let coded: any Encodable = value
             let key = try? CodedValue.sortKey(of: coded)

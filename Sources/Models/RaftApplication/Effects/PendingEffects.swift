@@ -2,39 +2,61 @@ internal import Raft
 
 /// The effects that are not known to be done, in the order of their ids.
 struct PendingEffects<Effect: Codable & Sendable>: Sendable {
-    /// An effect as a snapshot holds it.
+    /// An effect as a digest has it, and a snapshot below ``ClusterVersion/loggedEffects``.
     struct Record: Codable {
         var index: UInt64
         var number: UInt32
         var effect: Effect
     }
 
-    /// A removed one stays without its effect, until half of all are such.
-    ///
-    /// The number plus the offset gives the order of the requests. That may differ between replicas, so no digest covers it.
-    private var slots: [(id: EffectID, effect: Effect?, offset: Int32)] = []
-    private(set) var count = 0
+    struct Slot {
+        var id: EffectID
+        /// Nil if it is removed, or if this program cannot decode its bytes.
+        var effect: Effect?
+        /// The value as the log or a snapshot has it; nil if this replica has only computed it.
+        var bytes: [UInt8]?
+        /// The number plus the offset gives the order of the requests. That may differ between replicas, so no digest covers it.
+        var offset: Int32 = 0
 
-    init(_ records: [Record] = [], offsets: [Int32] = []) {
-        for record in records { append(record.effect, EffectID(index: LogIndex(record.index), number: record.number)) }
-        for (at, offset) in zip(slots.indices, offsets) { slots[at].offset = offset }
+        var isPending: Bool { effect != nil || bytes != nil }
+        var record: Record? { effect.map { Record(index: id.index.rawValue, number: id.number, effect: $0) } }
     }
 
-    /// One for each of the ``records``; nil if all were requested in the order of their ids.
+    /// A removed one stays without its effect, until half of all are such.
+    private(set) var slots: [Slot]
+    private(set) var count: Int
+    var log = EffectLog()
+
+    init(_ records: [Record] = [], offsets: [Int32] = []) {
+        let slots = records.map { Slot(id: EffectID(index: LogIndex($0.index), number: $0.number), effect: $0.effect) }
+        self.init(slots: slots, offsets: offsets)
+    }
+
+    init(slots: [Slot], offsets: [Int32]) {
+        self.slots = slots
+        count = slots.count
+        for (at, offset) in zip(slots.indices, offsets) { self.slots[at].offset = offset }
+    }
+
+    /// One for each effect; nil if all were requested in the order of their ids.
     var offsets: [Int32]? {
-        let offsets = slots.filter { $0.effect != nil }.map(\.offset)
+        let offsets = slots.filter(\.isPending).map(\.offset)
         return offsets.contains { $0 != 0 } ? offsets : nil
     }
 
-    var records: [Record] {
-        slots.compactMap { id, effect, _ in
-            effect.map { Record(index: id.index.rawValue, number: id.number, effect: $0) }
-        }
-    }
+    /// Those that this program can read.
+    var records: [Record] { slots.compactMap(\.record) }
 
     mutating func append(_ effect: Effect, _ id: EffectID) {
-        slots.append((id, effect, 0))
+        slots.append(Slot(id: id, effect: effect))
         count += 1
+    }
+
+    mutating func replace(entriesAfter first: LogIndex, through last: LogIndex, with new: [Slot]) {
+        let start = position(afterEntry: first)
+        let range = start..<max(start, position(afterEntry: last))
+        count += new.count - slots[range].count(where: \.isPending)
+        slots.replaceSubrange(range, with: new)
     }
 
     /// Gives each effect of the newest entry the number that it wants, or the next free one. Those that want the same
@@ -48,13 +70,15 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
         for (first, effects) in groups.sorted(by: { $0.key < $1.key }) {
             number = max(number, first)
             for slot in effects {
-                slots.append((EffectID(index: index, number: number), slot.effect, slot.offset))
+                slots.append(Slot(id: EffectID(index: index, number: number), effect: slot.effect, offset: slot.offset))
                 number += 1
             }
         }
     }
 
     /// Gives the newest effects their ids in the order of `rank`. Those of equal rank keep their order.
+    ///
+    /// Only the entries of ``ClusterVersion/unorderedEffects`` do this.
     mutating func sortLast(_ count: Int, by rank: (Effect) -> [UInt8]) {
         let start = slots.count - count
         let requested = slots[start...].compactMap(\.effect)
@@ -68,36 +92,43 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
 
     func inOrderOfRequests(_ ids: [EffectID]) -> [EffectID] {
         guard ids.count > 1 else { return ids }
-        let places = ids.map { id in
-            (id.index, Int64(id.number) + Int64(self[id] == nil ? 0 : slots[position(after: id) - 1].offset))
-        }
+        let places = ids.map { id in (id.index, Int64(id.number) + Int64(slot(id)?.offset ?? 0)) }
         return ids.indices.sorted { places[$0] < places[$1] }.map { ids[$0] }
     }
 
     mutating func remove(_ id: EffectID) {
-        guard self[id] != nil else { return }
-        slots[position(after: id) - 1].effect = nil
+        guard slot(id) != nil else { return }
+        slots[position(after: id) - 1] = Slot(id: id)
         count -= 1
-        if slots.count > 2 * count { slots.removeAll { $0.effect == nil } }
+        if slots.count > 2 * count { slots.removeAll { !$0.isPending } }
     }
 
-    subscript(id: EffectID) -> Effect? {
+    /// Nil also for a pending effect that this program cannot read.
+    subscript(id: EffectID) -> Effect? { slot(id)?.effect }
+
+    /// Nil unless the effect is pending.
+    func slot(_ id: EffectID) -> Slot? {
         let end = position(after: id)
-        return end > 0 && slots[end - 1].id == id ? slots[end - 1].effect : nil
+        return end > 0 && slots[end - 1].id == id && slots[end - 1].isPending ? slots[end - 1] : nil
+    }
+
+    /// The value for an operator, also if this program cannot read it.
+    func text(of id: EffectID) -> String {
+        (self[id].map { ShownValue($0) } ?? ShownValue(bytes: slot(id)?.bytes ?? [])).text
     }
 
     /// - Parameter id: nil for the first of all.
-    func first(after id: EffectID?) -> EffectID? { slots[(id.map(position) ?? 0)...].first { $0.effect != nil }?.id }
+    func first(after id: EffectID?) -> EffectID? { slots[(id.map(position) ?? 0)...].first(where: \.isPending)?.id }
 
     mutating func replace(_ id: EffectID, with effect: Effect) {
         if self[id] != nil { slots[position(after: id) - 1].effect = effect }
     }
 
     func ids(ofEntries range: ClosedRange<UInt64>, maximumCount: Int = .max) -> [EffectID] {
-        let end = { position(after: EffectID(index: LogIndex($0), number: .max)) }
+        let end = { position(afterEntry: LogIndex($0)) }
         var ids: [EffectID] = []
         for at in (range.lowerBound == 0 ? 0 : end(range.lowerBound - 1))..<end(range.upperBound) {
-            if slots[at].effect != nil { ids.append(slots[at].id) }
+            if slots[at].isPending { ids.append(slots[at].id) }
             if ids.count == maximumCount { break }
         }
         return ids
@@ -115,6 +146,8 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
             (middle..<slots.count).first(where: isEnd).map { slots[$0].id }
         )
     }
+
+    func position(afterEntry index: LogIndex) -> Int { position(after: EffectID(index: index, number: .max)) }
 
     private func position(after id: EffectID) -> Int { firstOffset(below: slots.count) { slots[$0].id > id } }
 }

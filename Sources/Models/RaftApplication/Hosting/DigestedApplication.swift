@@ -1,8 +1,9 @@
 internal import Raft
+internal import RaftCodable
 
 /// All that the digest of an application covers.
 struct DigestedApplication<Machine: Application>: Encodable {
-    private enum CodingKeys: CodingKey { case state, time, timers, effects, messages, keys }
+    private enum CodingKeys: CodingKey { case state, time, timers, effects, loggedEffects, messages, keys }
 
     /// Up to this many timers are hashed one by one, which lets a test name the one that differs.
     private static var maximumListedTimers: Int { 64 }
@@ -21,10 +22,25 @@ struct DigestedApplication<Machine: Application>: Encodable {
         } else {
             try container.encode(context.timerRecords(), forKey: .timers)
         }
-        try container.encode(context.effects.records, forKey: .effects)
+        if context.clusterVersion >= .loggedEffects {
+            // The values of logged effects come from the log, and one build may be unable to read those of another.
+            try container.encode(context.effects.loggedCount, forKey: .loggedEffects)
+            try container.encode(unloggedEffects, forKey: .effects)
+        } else {
+            try container.encode(context.effects.records, forKey: .effects)
+        }
         if !context.messageStore.isEmpty {
             try container.encode(context.messageStore.digest(at: context.clusterVersion), forKey: .messages)
         }
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
+    }
+
+    /// An actor does not see the ids of its effects, and may request them in any order.
+    private var unloggedEffects: [PendingEffects<Machine.Effect>.Record] {
+        var records = context.effects.unloggedRecords
+        guard Machine.actorHooks != nil else { return records }
+        for at in records.indices { records[at].number = 0 }
+        let keys = records.map { (try? CodedValue.sortKey(of: $0)) ?? [] }
+        return records.indices.sorted { keys[$0].lexicographicallyPrecedes(keys[$1]) }.map { records[$0] }
     }
 }

@@ -51,6 +51,7 @@ final class Duties<Machine: Application>: Sendable {
     /// Both are nil unless the application holds actors.
     let receiver: MessageReceiver<Machine>?
     private let sender: MessageSender<Machine>?
+    private let recorder: EffectRecorder<Machine>
     private weak let node: Node?
     private let loop: any Loop
     private let clock: NodeTime
@@ -77,6 +78,8 @@ final class Duties<Machine: Application>: Sendable {
             MessageReceiver(node, $0, pressure: pressure, maximumCommandBytes: settings.maximumCommandBytes)
         }
         sender = receiver.map { MessageSender(node, beside: $0, traces: traces, logger: logger) }
+        recorder = EffectRecorder(node, maximumCommandBytes: settings.maximumCommandBytes)
+        recorder.onEnd.set { [weak self] in self?.lookSoon() }
         receiver?.onResume.set { [weak self] in self?.lookSoon() }
         sender?.onNews.set { [weak self] in self?.lookSoon() }
         node.traps?.observeHolds { [weak self] in self?.lookSoon() }
@@ -207,13 +210,18 @@ final class Duties<Machine: Application>: Sendable {
             return state.term
         }
         guard let term else { return }
+        recorder.act(on: context, in: term)
         let traps = node?.traps
         let timerHolds = context.timerHolds(adding: traps.map(followHolds))
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {
             for id in state.withLock({ $0.rules?.newEffects(in: context) ?? [] }) {
-                limits[id] = context.effects[id].flatMap { self.limits(of: $0, id, in: term) }
+                if let effect = context.effects[id] {
+                    limits[id] = self.limits(of: effect, id, in: term)
+                } else if context.effects.slot(id) != nil {
+                    hold(id, because: Self.unreadable, in: term)
+                }
             }
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
@@ -236,12 +244,7 @@ final class Duties<Machine: Application>: Sendable {
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
         if let report = step.upkeep {
             // The notes encode effects. Without them the entry says the same to this program.
-            let noted =
-                report.isEmpty
-                ? nil
-                : try? traps.runOnState(.savingState) {
-                    context.effects.report(report, through: context.entry.index, of: Machine.self)
-                }
+            let noted = report.isEmpty ? nil : try? traps.runOnState(.savingState) { context.report(of: report) }
             var content = Entry.Content.upkeep(.unstamped, done: noted ?? report)
             if let timerHolds, !timerHolds.isEmpty || step.resumesTimers {
                 content = .repair(
@@ -286,6 +289,13 @@ final class Duties<Machine: Application>: Sendable {
             }
             return state.timerHolds
         }
+    }
+
+    private static var unreadable: RaftError {
+        RaftError(
+            .unsupportedByMembers,
+            "the leader's build cannot decode it; it runs once a build leads that can. Or discard it with `raft held drop`"
+        )
     }
 
     private func holdIfRefused(_ effect: Machine.Effect, _ id: EffectID, in term: Term) -> Bool {

@@ -157,7 +157,7 @@ struct DutyRules {
         resumed
             + Array(
                 sequence(state: cursor) { last in
-                    last = context.effects.first(after: last)
+                    last = context.runnableEffect(after: last)
                     return last
                 })
     }

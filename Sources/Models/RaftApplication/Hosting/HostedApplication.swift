@@ -127,8 +127,9 @@ public struct HostedApplication<Machine: Application>: StateMachine {
             return HostedOutput(try application.apply(command, in: &context), caller: caller)
         case .repair(let time, .giveUp(let effectID, let reason?)):
             context.begin(id, at: time, for: nil)
-            if let effect = context.effects[effectID] {
-                context.effects.remove(effectID)
+            let effect = context.effects[effectID]
+            context.endEffect(effectID)
+            if let effect {
                 part { TrapSubject(effect: effect, effectID, of: Machine.self, in: "gaveUp") }
                 defer { part(nil) }
                 try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
@@ -151,6 +152,10 @@ public struct HostedApplication<Machine: Application>: StateMachine {
                 TrapScope.reportDivergence(at: "\(mismatch.sender)", mismatch.text)
             }
             return HostedOutput(acknowledgement: acknowledgement)
+        case .effects(let time, let recordPart):
+            context.begin(id, at: time, for: nil)
+            try context.effects.apply(recordPart, in: id.index)
+            return .upkeep
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
             try keepUp(done: done, holds: TimerHolds(), noting: part)
@@ -253,6 +258,7 @@ extension HostedCommand {
         switch content {
         case .bare(let command), .command(let command, _, _): command
         case .messages(_, let entry): entry.text
+        case .effects(_, let part): part.text
         default: "timers fire and effects end"
         }
     }

@@ -9,6 +9,7 @@ enum Envelope {
         case upkeep = 2
         case repair = 16
         case messages = 17
+        case effects = 18
     }
 
     /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
@@ -75,6 +76,7 @@ enum Envelope {
 ///               `EffectNote` may follow
 ///     repair    FE 52 41 FE · u8 16 · i64 time · CBOR of an `AgendaRepair`
 ///     messages  FE 52 41 FE · u8 17 · i64 time · a `DeliveryEntry`
+///     effects   FE 52 41 FE · u8 18 · i64 time · an `EffectRecord.Part`
 public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     enum Content {
         /// As the state machine wrote it before it became an application.
@@ -84,6 +86,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         case upkeep(LeaderTime, done: [EffectID])
         case repair(LeaderTime, AgendaRepair)
         case messages(LeaderTime, DeliveryEntry)
+        case effects(LeaderTime, EffectRecord.Part)
     }
 
     let content: Content
@@ -97,14 +100,14 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     public var requiredFeature: CommandFeature? {
         switch content {
         case .bare(let command), .command(let command, _, _): command.requiredFeature
-        case .upkeep, .repair, .messages: nil
+        case .upkeep, .repair, .messages, .effects: nil
         }
     }
 
     public var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
-        case .upkeep, .repair, .messages: true
+        case .upkeep, .repair, .messages, .effects: true
         }
     }
 
@@ -122,13 +125,14 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             Envelope.begin(.messages, in: &bytes)
             bytes.put(time.nanoseconds)
             entry.encode(into: &bytes)
+        case .effects(let time, let part):
+            Envelope.begin(.effects, in: &bytes)
+            bytes.put(time.nanoseconds)
+            part.encode(into: &bytes)
         case .upkeep(let time, let done):
             Envelope.begin(.upkeep, in: &bytes)
             bytes.put(time.nanoseconds)
-            for id in done {
-                bytes.put(id.index.rawValue)
-                bytes.put(id.number)
-            }
+            for id in done { bytes.put(id) }
         }
     }
 
@@ -147,11 +151,10 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
             content = .command(try Command(decoding: bytes[front.end...]), time, caller: front.caller)
         case .repair: content = .repair(time, try AgendaRepair(decoding: rest.rest))
         case .messages: content = .messages(time, try DeliveryEntry(decoding: rest.rest))
+        case .effects: content = .effects(time, try EffectRecord.Part(from: &rest))
         case .upkeep:
             var done: [EffectID] = []
-            while !rest.rest.isEmpty {
-                done.append(EffectID(index: LogIndex(try rest.take(UInt64.self)), number: try rest.take(UInt32.self)))
-            }
+            while !rest.rest.isEmpty { done.append(try rest.takeEffectID()) }
             content = .upkeep(time, done: done)
         }
     }

@@ -44,7 +44,7 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
     public init(decoding bytes: ArraySlice<UInt8>) throws {
         switch try Envelope.open(bytes) {
         case nil: self.init(bare: try Output(decoding: bytes))
-        case (.upkeep, _)?, (.repair, _)?, (.messages, _)?: self = .upkeep
+        case (.upkeep, _)?, (.repair, _)?, (.messages, _)?, (.effects, _)?: self = .upkeep
         case (.command, var rest)?:
             let caller = try Envelope.caller(from: &rest)
             self.init(try Output(decoding: rest.rest), caller: caller)

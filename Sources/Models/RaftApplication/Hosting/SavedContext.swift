@@ -6,13 +6,14 @@ internal import RaftCodable
 /// From cluster version 5 on, keys and timers have sections of their own, which consist of the bytes of their pages. Below it,
 /// they are encoded anew for each snapshot: keys after the messages, and timers in the agenda.
 ///
-/// The sections have this order, and the first three are left out if they would be empty. A snapshot without any
+/// The sections have this order, and the first four are left out if they would be empty. A snapshot without any
 /// section dates from when the program was a plain state machine.
 ///
 ///     "RAFTMSG1" · u64 length and bytes of each: the `DeliveryProgress`, the `MessageStore`, the `NamedKeys`
 ///     "RAFTKEY1" · u64 length · a `KeyRecord` for each key; the named keys above are then empty
 ///     "RAFTTIM1" · u64 length · a `TimerRow` for each timer, in the order in which they fire
-///     "RAFTAPP1" · u64 length · CBOR of the time, the timers (none after "RAFTTIM1") and the effects
+///     "RAFTEFF1" · u64 length · the `EffectLog`, then each effect as in an `EffectRecord`; from cluster version 7 on
+///     "RAFTAPP1" · u64 length · CBOR of the time, the timers (none after "RAFTTIM1") and the effects (none after "RAFTEFF1")
 ///
 /// From cluster version 6 on, that CBOR may have `effectOffsets`: for each effect, its position among the requests
 /// minus its number.
@@ -36,12 +37,16 @@ enum SavedContext<Machine: Application> {
         if hasKeys, !writesNamedKeys { try Section.keys.put(context.keys.encoded, into: sink) }
 
         var agenda = Agenda(
-            time: context.time.nanoseconds, timers: [], effects: context.effects.records,
-            effectOffsets: context.effects.offsets)
+            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
         if context.clusterVersion < .pagedTimers {
             agenda.timers = try context.timerRecords()
         } else if context.timers.count > 0 {
             try Section.timers.put(context.timers.encoded(as: Machine.Timer.self), into: sink)
+        }
+        if context.clusterVersion < .loggedEffects {
+            agenda.effects = context.effects.records
+        } else if context.effects.count > 0 || !context.effects.log.isUnused {
+            try Section.effects.put([context.effects.encoded()[...]], into: sink)
         }
         try Section.agenda.put([CodedValue.state(agenda)[...]], into: sink)
     }
@@ -58,11 +63,15 @@ enum SavedContext<Machine: Application> {
         if let bytes = try Section.timers.take(from: &contents) {
             try context.timers.restore(TimerQueue(decoding: bytes[...]), isOfThisProgram: contents.isOfThisProgram)
         }
+        let effects = try Section.effects.take(from: &contents)
         if let bytes = try Section.agenda.take(from: &contents) {
             let agenda = try CodedValue.state(Agenda.self, from: bytes)
             context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
             context.timers.add(agenda.timers)
-            context.effects = PendingEffects(agenda.effects, offsets: agenda.effectOffsets ?? [])
+            let offsets = agenda.effectOffsets ?? []
+            context.effects =
+                try effects.map { try PendingEffects(decoding: $0, offsets: offsets) }
+                ?? PendingEffects(agenda.effects, offsets: offsets)
         }
         return context
     }
@@ -72,6 +81,7 @@ enum SavedContext<Machine: Application> {
 private enum Section: String {
     case keys = "RAFTKEY1"
     case timers = "RAFTTIM1"
+    case effects = "RAFTEFF1"
     case agenda = "RAFTAPP1"
 
     private var header: [UInt8] { Array(rawValue.utf8) }

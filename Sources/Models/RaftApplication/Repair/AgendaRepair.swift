@@ -56,10 +56,7 @@ extension HostedCommand {
 
     private static func replacement(forUpkeepAt time: LeaderTime, done: [EffectID], timers: Set<String>) -> [UInt8] {
         var (ids, bytes) = ([UInt8](), [UInt8]())
-        for id in done {
-            ids.put(id.index.rawValue)
-            ids.put(id.number)
-        }
+        for id in done { ids.put(id) }
         let repair: AgendaRepair =
             timers.isEmpty ? .skippedUpkeep(done: ids) : .passedUpkeep(done: ids, timers: timers.sorted())
         HostedCommand(.repair(time, repair), requiredVersion: 0).encode(into: &bytes)
@@ -72,7 +69,7 @@ extension ApplicationContext {
         func timer(_ bytes: [UInt8]) throws -> Machine.Timer { try CodedValue.state(Machine.Timer.self, from: bytes) }
         switch repair {
         case .dropTimer(let bytes): timers.cancel(try timer(bytes))
-        case .giveUp(let id, _): effects.remove(id)
+        case .giveUp(let id, _): endEffect(id)
         case .passedGiveUp(let id): if clusterVersion < .heldNames { effects.remove(id) }
         case .guardedUpkeep(_, let holds, let resumes): if resumes { resumeTimers(except: holds) }
         case .resumeTimer(let bytes):
@@ -104,9 +101,7 @@ extension ApplicationContext {
     private mutating func finishEffects(encoded done: [UInt8]) throws {
         var ids = ByteReader(done[...], of: "skipped entry")
         var report: [EffectID] = []
-        while !ids.rest.isEmpty {
-            report.append(EffectID(index: LogIndex(try ids.take(UInt64.self)), number: try ids.take(UInt32.self)))
-        }
+        while !ids.rest.isEmpty { report.append(try ids.takeEffectID()) }
         finishEffects(report)
     }
 }

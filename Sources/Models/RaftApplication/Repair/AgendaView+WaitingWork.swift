@@ -32,7 +32,7 @@ extension AgendaView {
             WaitingWork(kind: .timer, id: $0.id, text: $0.value, reason: timerReason)
         }
         items += effects.prefix(limit).map { id, reason in
-            WaitingWork(kind: .effect, id: "\(id)", text: ShownValue(context.effects[id]).text, reason: reason)
+            WaitingWork(kind: .effect, id: "\(id)", text: context.effects.text(of: id), reason: reason)
         }
         return (Array(items.prefix(limit)), count)
     }

@@ -36,13 +36,11 @@ package struct AgendaView<Machine: Application>: Sendable {
     package func effects(limit: Int) -> [(id: EffectID, value: String, failureCount: Int, problem: String?)] {
         let (ids, failures) = (effectIDs, node.duties.failures)
         return (ids.filter { failures[$0] != nil } + ids.filter { failures[$0] == nil }).prefix(limit).map {
-            ($0, ShownValue(context.effects[$0]).text, failures[$0]?.count ?? 0, failures[$0]?.reason)
+            ($0, context.effects.text(of: $0), failures[$0]?.count ?? 0, failures[$0]?.reason)
         }
     }
 
-    private var effectIDs: [EffectID] {
-        context.effects.records.map { EffectID(index: LogIndex($0.index), number: $0.number) }
-    }
+    private var effectIDs: [EffectID] { context.effects.ids(ofEntries: 0...UInt64.max) }
 
     /// - Parameter done: gets the error, or nil once the entry is applied.
     package func carryOut(_ order: Order, done: @escaping @Sendable (RaftError?) -> Void) {
@@ -71,8 +69,7 @@ package struct AgendaView<Machine: Application>: Sendable {
             guard let id = effectIDs.first(where: { $0.description == text }) else {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
-            return .upkeep(
-                .unstamped, done: context.effects.report([id], through: context.entry.index, of: Machine.self))
+            return .upkeep(.unstamped, done: context.report(of: [id]))
         case .retryMessages(let name): return try entry(to: .retry, name).map { .messages(.unstamped, $0) }
         case .dropMessages(let name): return try entry(to: .drop, name).map { .messages(.unstamped, $0) }
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)

@@ -33,6 +33,9 @@ package struct ProgramEntry {
         case .messages(let time, let entry):
             content = .own(entry.text)
             self.time = time
+        case .effects(let time, let part):
+            content = .own(part.text)
+            self.time = time
         case .repair(let time, let repair):
             content = .own(repair.text)
             self.time = time

@@ -4,6 +4,8 @@ internal import RaftCodable
 /// What a leader adds to the ids of finished effects, for a program that requests other effects for the same entries. An id
 /// is only a position, so such a program would forget the wrong effect and run the finished one again.
 ///
+/// Notes are guesses, and serve only below ``ClusterVersion/loggedEffects``. From then on, an id names one value.
+///
 /// Each note has the form of an id that no effect has, so 0.3.0 ignores it. It changes nothing for the leader's own program.
 ///
 /// The two highest bits of the id's index give the kind of the note:
@@ -126,8 +128,17 @@ extension PendingEffects {
 }
 
 extension ApplicationContext {
+    /// What an entry says about effects that are done.
+    func report(of done: [EffectID]) -> [EffectID] {
+        logsEffects ? done : effects.report(done, through: entry.index, of: Machine.self)
+    }
+
     mutating func finishEffects(_ report: [EffectID]) {
-        effects.finish(report, of: Machine.self, isolatesActors: clusterVersion >= .isolatedTimers)
+        guard logsEffects else {
+            return effects.finish(report, of: Machine.self, isolatesActors: clusterVersion >= .isolatedTimers)
+        }
+        // A report that was proposed just before the version rose still has notes.
+        for id in report where EffectNote(id) == nil { endEffect(id) }
     }
 }
 

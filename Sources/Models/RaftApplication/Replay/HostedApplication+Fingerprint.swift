@@ -11,8 +11,13 @@ extension HostedApplication {
             // Unlike a digest, the fields of the sample can be compared with those of another release.
             visit("(timers)", timers.records(in: timers.queue.sample(limit: Self.sampledTimerCount)))
             visit("(times of timers)", timers.queue.scheduleDigest)
-            let hasManyEffects = pendingEffectCount > Fingerprinter.maximumKeyCount
-            visit("(effects)", hasManyEffects ? pendingEffectCount : context.effects.records)
+            if context.logsEffects {
+                // Every build runs the logged values, and the others have not run yet. So a release may change either.
+                visit("(effects)", context.effects.loggedCount)
+            } else {
+                let hasManyEffects = pendingEffectCount > Fingerprinter.maximumKeyCount
+                visit("(effects)", hasManyEffects ? pendingEffectCount : context.effects.records)
+            }
         } else if timerCount + pendingEffectCount > Fingerprinter.maximumKeyCount {
             visit("(timers)", timerCount)
             visit("(effects)", pendingEffectCount)

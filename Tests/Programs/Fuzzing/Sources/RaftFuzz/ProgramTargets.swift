@@ -88,12 +88,14 @@ enum ProgramTargets {
     private static func exampleEntries() throws -> [Entry] {
         let (late, done) = (LeaderTime(sinceEpoch: .seconds(9)), EffectID(index: 1, number: 0))
         let timer = Group.Timer(kind: Shelf.kind, id: ActorID("a"), birth: 1, value: "x")
+        let record = EffectRecord(after: 0, through: 1, effects: [.init(id: done, bytes: [0xF6])])
         let contents: [Entry.Content] = [
             .command(try Group.Command(Shelf.Put(label: "x"), to: "a"), LeaderTime(nanoseconds: 5), caller: "c"),
             .upkeep(late, done: [done, EffectNote.settled(1...2).id]),
             .upkeep(late, done: [done, EffectNote.described(content: 3, kind: 4, isUnique: true).id]),
             .repair(late, .dropTimer(encoded: try CodedValue.state(timer))), .repair(late, .resumeTimer(encoded: nil)),
             .repair(late, .resetTime(from: 9, to: 2, movesTimers: true)), .repair(late, .skippedUpkeep(done: [])),
+            .effects(late, record.parts(ofAtMost: 1000)[0]),
         ]
         return contents.map { Entry($0, requiredVersion: 0) }
     }
@@ -105,10 +107,10 @@ enum ProgramTargets {
         return machine
     }
 
-    /// Has a key from before and one from after cluster version 5, and saves them and its timer in their own sections.
+    /// Has a key from before and one from after cluster version 5, and saves them, its timer and its effects in their own sections.
     private static func machineWithKeys() throws -> Machine {
         var machine = Machine(Group())
-        for version in [ClusterVersion.standbys, .hashedKeys] {
+        for version in [ClusterVersion.standbys, .loggedEffects] {
             machine.context.clusterVersion = version
             let command = try Group.Command(Shelf.Put(label: "x"), to: "a", key: "\(version)")
             let entry = Entry(.command(command, LeaderTime(nanoseconds: 5), caller: "c"), requiredVersion: 0)
