@@ -88,4 +88,44 @@ struct RecoverTests {
             #expect(try await cluster.run("get", key).text == value)
         }
     }
+
+    @Test("Commands use the generation that has superseded the other, and refuse to choose", arguments: [true, false])
+    func twoGenerations(supersedes: Bool) async throws {
+        let cluster = try await ServedCluster(2)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("snapshot", "save", "first", "--timeout", "60s")
+        // The old cluster gets the higher term. It is first in the context, and never meets the new one.
+        for _ in 1...3 {
+            try await cluster.stop(1)
+            try await cluster.start(1, data: "data-1")
+            try await cluster.putUntilDone("a", "1")
+        }
+        let restored = try await cluster.shell(
+            "$RAFT snapshot restore first --id 2 --cluster test --data data-2 --members \(cluster.list([2])) \(supersedes ? "--supersede" : "")"
+        )
+        let generation = try #require(restored.firstMatch(of: /generation id (\w+)/)).1
+        try await cluster.start(2, data: "data-2")
+        try await eventually("the new cluster serves") {
+            try await cluster.run("put", "b", "2", "--context", "only-2.json").code == 0
+        }
+
+        let status = try await cluster.require("status", "--timeout", "60s")
+        #expect(status.contains("the generations differ"), "\(status)")
+        #expect(status.contains(supersedes ? "has superseded; stop that node" : "two generations have a leader"))
+        let save = try await cluster.run("snapshot", "save", "second", "--timeout", "60s")
+        guard supersedes else {
+            let change = try await cluster.run("member", "zone", "1", "oslo", "--timeout", "60s")
+            for refused in [save, change] {
+                #expect(refused.code == 1 && refused.errors.contains("two generations"), "\(refused.errors)")
+            }
+            return
+        }
+        #expect(try await cluster.require("snapshot", "inspect", "second").contains(generation), "\(save.errors)")
+        #expect(try await cluster.run("member", "may-stop", "1", "--timeout", "60s").code == 3)
+        try await cluster.require("member", "zone", "2", "oslo", "--timeout", "60s")
+        // A node that is named is still reached.
+        try await cluster.require("snapshot", "save", "old", "--endpoint", cluster.addresses[1]!, "--timeout", "60s")
+        #expect(try await !cluster.require("snapshot", "inspect", "old").contains(generation))
+    }
 }

@@ -223,6 +223,6 @@ struct RevocationTests {
         }
         let save = try await cluster.run("snapshot", "save", "saved")
         let inspected = try await cluster.run("snapshot", "inspect", "saved")
-        #expect(save.errors.contains("is a drill") || save.code == 0 && !inspected.text.contains(generation))
+        #expect(save.errors.contains("is of a drill") || save.code == 0 && !inspected.text.contains(generation))
     }
 }

@@ -79,7 +79,7 @@ package struct DamagedData: Sendable {
     /// Checks the small files, also for damage that a start takes for a wrong directory. Changes nothing.
     package func check() throws(RaftError) {
         let (names, identityPath) = (try list(directory), DataDirectory.identityPath(directory))
-        guard !names.contains("recovered") else { return }
+        guard try EndMark(in: directory, fileSystem: fileSystem).read() == nil else { return }
         guard names.contains("identity") else {
             if try isNewDisk() {
                 throw RaftError(.corrupt, "\(directory)/\(Self.newDisk) says that its data is lost")
@@ -141,7 +141,7 @@ package struct DamagedData: Sendable {
         func refuse(_ reason: String) -> RaftError {
             RaftError(damage.code, "node \(node) does not rejoin, because \(reason). \(damage.message)")
         }
-        try DataDirectory.checkInUse(directory, fileSystem)
+        try EndMark(in: directory, fileSystem: fileSystem).check()
         if try exists(solePath) { throw refuse("it is the only member; restore a backup") }
         let count = try folders().count { !$0.isReplaced || abs(now - $0.time) < Self.day }
         guard count < maximumCount else {

@@ -1,12 +1,15 @@
 internal import Raft
 
-// Data directories that begin with a snapshot: created by a recovery or a restore. Also the file that retires the old
-// directory after a recovery.
+// Data directories that begin with a snapshot: created by a recovery or a restore.
 
 extension DataDirectory {
     static func unfinishedPath(_ path: String) -> String { path + "/unfinished" }
-    static func retiringPath(_ path: String) -> String { path + "/retiring" }
-    static func recoveredPath(_ path: String) -> String { path + "/recovered" }
+
+    /// Whether a recovery or a restore has begun to write this directory, and has not committed it.
+    static func isUnfinished(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+        guard try fileSystem.kind(of: unfinishedPath(path)) != nil else { return false }
+        return try fileSystem.kind(of: identityPath(path)) == nil
+    }
 
     /// Creates a data directory whose log begins after a snapshot.
     ///
@@ -17,12 +20,14 @@ extension DataDirectory {
     ///   - path: absent, empty, or left unfinished by an earlier call.
     ///   - state: the term and vote that the node begins with.
     ///   - fill: writes one snapshot to the store. An error that it throws ends the call.
+    ///   - willCommit: called when everything but the identity is durable. From then on, ``commit(_:identity:fileSystem:)``
+    ///     can complete the directory.
     /// - Returns: the directory, locked.
     /// - Throws: `.wrongDirectory` when `path` holds something else, or another process is using it;
     ///   `.invalidConfiguration`, `.storage`, and any error of `fill`.
     static func found(
         _ path: String, identity: Identity, state: HardState, fileSystem: any FileSystem,
-        fill: (SnapshotDirectory) throws(RaftError) -> Void
+        fill: (SnapshotDirectory) throws(RaftError) -> Void, willCommit: () throws(RaftError) -> Void = {}
     ) throws(RaftError) -> DataDirectory {
         try checkNames(path, cluster: identity.cluster, node: identity.node)
         let path = withoutTrailingSlashes(path)
@@ -43,6 +48,8 @@ extension DataDirectory {
                 }
                 try fill(snapshots)
                 snapshots.close()
+                try fileSystem.syncDirectory(path)
+                try willCommit()
             }
             try fileSystem.remove(unfinishedPath(path))
             try fileSystem.syncDirectory(path)
@@ -53,10 +60,17 @@ extension DataDirectory {
         }
     }
 
+    /// Completes a directory that was interrupted after its `willCommit`.
+    static func commit(_ path: String, identity: Identity, fileSystem: any FileSystem) throws(RaftError) {
+        let lock = try DirectoryLock(path, fileSystem)
+        defer { lock.release() }
+        try fileSystem.replace(identityPath(path), with: identity.encoded)
+        try fileSystem.remove(unfinishedPath(path))
+        try fileSystem.syncDirectory(path)
+    }
+
     private static func checkIsFree(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
-        if try fileSystem.kind(of: unfinishedPath(path)) != nil, try fileSystem.kind(of: identityPath(path)) == nil {
-            return
-        }
+        if try isUnfinished(path, fileSystem) { return }
         let reason: String
         switch try contents(of: path, fileSystem: fileSystem) {
         case .empty: return
@@ -72,23 +86,5 @@ extension DataDirectory {
         guard try fileSystem.kind(of: snapshots) != nil else { return }
         for name in try fileSystem.list(snapshots) { try fileSystem.remove(snapshots + "/" + name) }
         try fileSystem.syncDirectory(snapshots)
-    }
-
-    /// - Throws: `.wrongDirectory` when the cluster was recovered from this directory into another one.
-    static func checkInUse(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
-        guard let successor = try successor(of: path, fileSystem) else { return }
-        throw RaftError(
-            .wrongDirectory,
-            "\(path): the cluster was recovered from this directory into \(successor), so no node may start on it again. Nothing was changed. Start the node on \(successor)."
-        )
-    }
-
-    /// The directory that a recovery from this one wrote; nil when there was no recovery.
-    static func successor(of path: String, _ fileSystem: any FileSystem) throws(RaftError) -> String? {
-        guard try fileSystem.kind(of: recoveredPath(path)) == .file else { return nil }
-        let file = try fileSystem.open(recoveredPath(path), .read)
-        defer { file.close() }
-        let line = try file.bytes(0..<4096).prefix { $0 != 10 }
-        return String(decoding: line, as: UTF8.self)
     }
 }

@@ -98,7 +98,8 @@ public final class DataDirectory: Sendable {
     /// Whether a path without an identity file has the other files of a data directory in use.
     private static func hasLostIdentity(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
         guard try fileSystem.kind(of: path) == .directory, try fileSystem.kind(of: path + "/vote") == .file,
-            try fileSystem.kind(of: unfinishedPath(path)) == nil, try fileSystem.kind(of: recoveredPath(path)) == nil,
+            try fileSystem.kind(of: unfinishedPath(path)) == nil,
+            try EndMark(in: path, fileSystem: fileSystem).read() == nil,
             try fileSystem.kind(of: logPath(path)) == .directory
         else { return false }
         return try fileSystem.list(logPath(path)).contains { Segment.number(in: $0) != nil }
@@ -129,14 +130,14 @@ public final class DataDirectory: Sendable {
             throw RaftError.damaged("\(path): \(reason)")
         }
         try check(found, path, cluster, node, mode)
-        try checkInUse(path, fileSystem)
+        try EndMark(in: path, fileSystem: fileSystem).check()
         try fileSystem.makeDirectories(path)
         let lock = try DirectoryLock(path, fileSystem)
         do throws(RaftError) {
             // Check again: another process may have created the directory before this one took the lock.
             let contents = try contents(of: path, fileSystem: fileSystem)
             try check(contents, path, cluster, node, mode)
-            try checkInUse(path, fileSystem)
+            try EndMark(in: path, fileSystem: fileSystem).check()
             if case .ours(let identity) = contents {
                 // The process that created the directory may have died before its last file names were durable.
                 try fileSystem.syncDirectory(path)

@@ -13,15 +13,14 @@ public final class OfflineDirectory: Sendable {
     let entries: any LogStore
     let fileSystem: any FileSystem
 
-    /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format, is in use, or was already
-    ///   recovered from; `.corrupt` when anything in it is damaged; `.storage`.
+    /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format or is in use; `.corrupt`
+    ///   when anything in it is damaged; `.storage`.
     public convenience init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
         try self.init(path, group: nil, fileSystem: fileSystem)
     }
 
     /// - Parameter group: one of a host's groups; nil for a single node.
     package init(_ path: String, group: String?, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
-        try DataDirectory.checkInUse(withoutTrailingSlashes(path), fileSystem)
         let log = try OfflineLog(path, fileSystem: fileSystem)
         let (path, identity) = (log.path, log.identity)
         do throws(RaftError) {

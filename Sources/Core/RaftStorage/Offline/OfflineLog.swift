@@ -115,11 +115,6 @@ public final class OfflineLog: LogStore {
 
     public var shortage: RaftError? { nil }
 
-    /// Records, durably, that the cluster was recovered into `successor`. No node starts on this directory any more.
-    func retire(to successor: String) throws(RaftError) {
-        try fileSystem.replace(DataDirectory.recoveredPath(path), with: Array((successor + "\n").utf8))
-    }
-
     /// Releases the directory's lock.
     public func close() { lock.release() }
 

@@ -2,9 +2,9 @@ public import Raft
 
 /// A recovery from the permanent loss of a quorum: makes the plan and carries it out. See `RecoveryPlan`.
 ///
-/// The survivor's directory is only read. The result is written to another directory, which becomes a data directory
-/// only once everything in it is durable. Then the old one is marked as recovered, so that no node starts on it again.
-/// After a crash at any point, one of the two is complete, and the same call finishes the recovery.
+/// The survivor's data is only read. The result is written to another directory. Once everything in it is durable, the old
+/// directory is marked, so that no node starts on it again. Only then does the new one become a data directory, so there
+/// are never two. After a crash, call ``finish(data:into:fileSystem:)``, and recover again if that returns false.
 ///
 /// Sessions continue if the survivor knew them, and no session id is reused. Without another member's directory,
 /// accepting a loss recovers even if the end of the log, or the file `vote` or `peers`, is damaged. Damage in the
@@ -29,7 +29,8 @@ public final class OfflineRecovery: Sendable {
     ///   - fileSystem: the file system of these directories.
     ///   - generator: the random source for the new incarnation and the new cluster generation id.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)`` and
-    ///   `RecoveryPlan.init(of:comparing:address:incarnation:mark:)`.
+    ///   `RecoveryPlan.init(of:comparing:address:incarnation:mark:)`. `.wrongDirectory` if the generation in `data` was
+    ///   superseded, or was already recovered from.
     public convenience init(
         data: String, comparing others: [String] = [], address: String? = nil,
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
@@ -46,7 +47,9 @@ public final class OfflineRecovery: Sendable {
         fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
-            .open(data, comparing: others, acceptsLoss: acceptsLoss, fileSystem: fileSystem), address: address,
+            .open(
+                data, comparing: others, acceptsLoss: acceptsLoss, isDrill: succession.isDrill, fileSystem: fileSystem),
+            address: address,
             gap: nil, succession, using: &generator)
     }
 
@@ -84,7 +87,7 @@ public final class OfflineRecovery: Sendable {
     ///   - progress: called from time to time with the last entry read from the log, or with the bytes of state written
     ///     so far.
     /// - Throws: `.wrongDirectory` when `path` is not free; `.corrupt`, `.storage`, `.stateMachine`, `.snapshotFailed`.
-    ///   After an error the old directory is unchanged, and the new one is not a data directory.
+    ///   After an error, continue as after a crash.
     public func apply<Machine: StateMachine>(
         into path: String, settings: Configuration, machine: () throws -> sending Machine,
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
@@ -108,7 +111,6 @@ public final class OfflineRecovery: Sendable {
         ) { snapshots throws(RaftError) in
             // A node can start on the new directory as soon as it is complete, so these must be there by then.
             try RevocationFile.pass(from: sources.pathsOfRevocations, to: path, source.fileSystem)
-            try source.fileSystem.replace(DataDirectory.retiringPath(path), with: Array((source.path + "\n").utf8))
             let made: Machine
             do { made = try machine() } catch {
                 throw RaftError(error, or: .stateMachine)
@@ -125,15 +127,11 @@ public final class OfflineRecovery: Sendable {
                     },
                     progress: { progress(.writing($0)) }),
                 as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
+        } willCommit: { () throws(RaftError) in
+            guard succession?.isDrill != true else { return }
+            try EndMark(in: source.path, fileSystem: source.fileSystem).leave(recoveredInto: path, as: plan.incarnation)
         }
         directory.close()
-        try source.log.retire(to: path)
-        try Self.endRetiring(path, source.fileSystem)
-    }
-
-    private static func endRetiring(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
-        try fileSystem.remove(DataDirectory.retiringPath(path))
-        try fileSystem.syncDirectory(path)
     }
 
     /// Keeps the revocations of all members beside a directory that their program will recover into later. The compared
@@ -150,45 +148,84 @@ public final class OfflineRecovery: Sendable {
         case writing(UInt64)
     }
 
-    /// Finishes a recovery that was interrupted after the new directory was complete, but before the old one was marked
-    /// as recovered.
+    /// Finishes a recovery that was interrupted after it had written the new directory.
     ///
     /// - Returns: whether `path` holds the result of a recovery from `data`.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)``.
     public static func finish(
         data: String, into path: String, fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
-        try finish(data: data, into: path, wasEmpty: false, fileSystem: fileSystem)
+        try finish(data: data, into: path, isDrill: false, fileSystem: fileSystem)
     }
 
-    /// - Parameter wasEmpty: whether `path` is known to have been empty when this recovery began. A result there is then
-    ///   its own, even if a release before 0.7.0 has written it, without the file `retiring`.
-    static func finish(
-        data: String, into path: String, wasEmpty: Bool, fileSystem: any FileSystem
+    /// - Parameters:
+    ///   - isDrill: whether a drill is wanted. Neither kind of result passes for the other.
+    ///   - wasEmpty: whether `path` is known to have been empty when this recovery began.
+    package static func finish(
+        data: String, into path: String, isDrill: Bool, wasEmpty: Bool = false,
+        fileSystem: any FileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
         let (data, path) = (withoutTrailingSlashes(data), withoutTrailingSlashes(path))
         guard case .ours(let old) = try DataDirectory.contents(of: data, fileSystem: fileSystem),
-            case .ours(let new) = try DataDirectory.contents(of: path, fileSystem: fileSystem),
-            old.cluster == new.cluster, old.node == new.node, old.incarnation != new.incarnation
+            let result = try snapshot(in: path, recoveredFrom: old, fileSystem)
         else { return false }
-        let earlier = ClusterConfiguration.Removed(id: old.node, incarnation: old.incarnation)
-        let isIts = try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem).contains { found in
-            (try? found.manifest.get())?.configuration.removed.contains(earlier) == true
+        let mark = try EndMark(in: data, fileSystem: fileSystem).read()
+        if case .recovered(_, let named)? = mark, named == result.id.builder,
+            try DataDirectory.isUnfinished(path, fileSystem)
+        {
+            // The process may have died before the mark's name was durable.
+            try fileSystem.syncDirectory(data)
+            let identity = Identity(cluster: old.cluster, node: old.node, incarnation: result.id.builder)
+            try DataDirectory.commit(path, identity: identity, fileSystem: fileSystem)
         }
-        guard isIts else { return false }
+        // A real recovery of a drill is a drill too, but it has superseded its source.
+        let holdsDrill = result.bootstrap.map(Succession.isDrill) == true && result.configuration.ancestors.isEmpty
+        guard case .ours(let new) = try DataDirectory.contents(of: path, fileSystem: fileSystem),
+            new.cluster == old.cluster, new.node == old.node, holdsDrill == isDrill
+        else { return false }
+        if isDrill { return true }
+        if case .recovered(_, let named)? = mark { return named == nil || named == new.incarnation }
+        return try finishUnmarked(data, into: path, as: new.incarnation, result, wasEmpty: wasEmpty, fileSystem)
+    }
+
+    /// Returns a snapshot in `path` that lists the old incarnation as removed, as every one after its recovery does.
+    private static func snapshot(
+        in path: String, recoveredFrom old: Identity, _ fileSystem: any FileSystem
+    ) throws(RaftError) -> SnapshotManifest? {
+        guard try fileSystem.kind(of: path) == .directory, try fileSystem.kind(of: path + "/snapshots") == .directory
+        else { return nil }
+        let removed = ClusterConfiguration.Removed(id: old.node, incarnation: old.incarnation)
+        return try SnapshotDirectory.inspect(path, verifies: false, fileSystem: fileSystem)
+            .compactMap { try? $0.manifest.get() }.first { $0.configuration.removed.contains(removed) }
+    }
+
+    /// Releases before 0.8.0 marked the old directory last, so they may have left a complete result and no mark.
+    ///
+    /// A finished recovery from a copy of `data` looks the same, but may have older data, or writes of its own.
+    private static func finishUnmarked(
+        _ data: String, into path: String, as incarnation: Incarnation, _ result: SnapshotManifest, wasEmpty: Bool,
+        _ fileSystem: any FileSystem
+    ) throws(RaftError) -> Bool {
+        // Release 0.7.0 has left this file until the mark was written.
+        let isAnnounced = try fileSystem.kind(of: path + "/retiring") != nil
+        guard wasEmpty || isAnnounced || isUnused(result, in: path, ofAllIn: data, fileSystem) else { return false }
         let source = try OfflineLog(data, fileSystem: fileSystem)
         defer { source.close() }
-        let isRetired = try DataDirectory.successor(of: data, fileSystem) != nil
-        let isRetiring = try fileSystem.kind(of: DataDirectory.retiringPath(path)) != nil
-        if !isRetired {
-            // A finished recovery from a copy of `data`, such as a drill, has the same origin, but may have older data.
-            guard isRetiring || wasEmpty else { return false }
-            // Releases before 0.7.0 passed these on only after the new directory was complete.
-            if !isRetiring { try RevocationFile.pass(from: [data], to: path, fileSystem) }
-            try source.retire(to: path)
-        }
-        if isRetiring { try endRetiring(path, fileSystem) }
+        // Releases before 0.7.0 passed these on only after the new directory was complete.
+        try RevocationFile.pass(from: [data], to: path, fileSystem)
+        try EndMark(in: data, fileSystem: fileSystem).leave(recoveredInto: path, as: incarnation)
         return true
+    }
+
+    /// Whether no node has run on a result, and it begins exactly where a recovery of the present `data` would.
+    private static func isUnused(
+        _ result: SnapshotManifest, in path: String, ofAllIn data: String, _ fileSystem: any FileSystem
+    ) -> Bool {
+        guard (try? OfflineLog(path, fileSystem: fileSystem))?.last == .zero, let mark = result.bootstrap,
+            let survivor = try? OfflineDirectory(data, fileSystem: fileSystem).survivor
+        else { return false }
+        let plan = try? RecoveryPlan(of: survivor, incarnation: result.id.builder, mark: mark)
+        return plan?.id.index == result.last.index
     }
 
     /// Releases the locks of all directories.

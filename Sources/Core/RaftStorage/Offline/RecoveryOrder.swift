@@ -100,7 +100,9 @@ package struct RecoveryOrder {
     )
         throws(RaftError)
     {
-        if try !OfflineRecovery.finish(data: source, into: directory, wasEmpty: true, fileSystem: fileSystem) {
+        let isFinished = try OfflineRecovery.finish(
+            data: source, into: directory, isDrill: succession.isDrill, wasEmpty: true, fileSystem: fileSystem)
+        if !isFinished {
             var generator = SystemRandomNumberGenerator()
             let recovery = try OfflineRecovery(
                 data: source, comparing: copies, address: address, acceptsLoss: acceptsLoss, succession: succession,

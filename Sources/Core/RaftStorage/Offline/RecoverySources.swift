@@ -16,19 +16,31 @@ struct RecoverySources: Sendable {
     private var whole: [OfflineDirectory] = []
 
     /// The directories that have the members' revocations. A member that has set its data aside may have heard of more since.
-    var pathsOfRevocations: [String] {
-        ([source.path] + compared.map(\.path)).flatMap { path in
-            guard Self.isSetAside(path) else { return [path] }
-            let member = path.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
-            return [path, member.isEmpty ? "." : member.joined(separator: "/")]
-        }
+    var pathsOfRevocations: [String] { ([source.path] + compared.map(\.path)).flatMap(Self.withMember) }
+
+    /// The directory, and for data that was set aside also the data directory that contains it.
+    private static func withMember(_ path: String) -> [String] {
+        guard isSetAside(path) else { return [path] }
+        let member = path.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
+        return [path, member.isEmpty ? "." : member.joined(separator: "/")]
     }
 
+    /// - Parameter isDrill: whether a generation that has ended may be read.
     static func open(
-        _ data: String, comparing paths: [String], acceptsLoss: Bool = false, fileSystem: any FileSystem
+        _ data: String, comparing paths: [String], acceptsLoss: Bool = false, isDrill: Bool = false,
+        fileSystem: any FileSystem
     ) throws(RaftError) -> RecoverySources {
+        // The end of a generation matters more than any damage in it.
+        if !isDrill { try checkHasNotEnded(withoutTrailingSlashes(data), fileSystem) }
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
         var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
+        do throws(RaftError) {
+            // This time under the lock. Another member may know of an end that the source has missed.
+            for path in isDrill ? [] : sources.pathsOfGeneration { try checkHasNotEnded(path, fileSystem) }
+        } catch {
+            sources.close()
+            throw error
+        }
         let survivor = sources.source.survivor
         // The plan refuses a witness that the cluster has recorded.
         if !survivor.configuration.isWitness(survivor.node), sources.source.manifests.first?.unfitnessAsBackup != nil {
@@ -41,6 +53,19 @@ struct RecoverySources: Sendable {
             sources.damaged.insert(log.identity.node)
         }
         return sources
+    }
+
+    /// The directories that are not known to be of another generation than the source.
+    private var pathsOfGeneration: [String] {
+        let own = source.survivor.generation
+        let fellows = zip(compared, others).filter { _, other in
+            !foreign.contains(other.node) && (own == nil || other.generation == nil || other.generation == own)
+        }
+        return [source.path] + fellows.map(\.0.path)
+    }
+
+    private static func checkHasNotEnded(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+        for path in withMember(path) { try EndMark(in: path, fileSystem: fileSystem).check() }
     }
 
     private static func read(

@@ -30,7 +30,6 @@ struct SalvagedDirectory {
     var last: LogID { ends.first ?? .zero }
 
     init(_ path: String, fileSystem: any FileSystem) throws(RaftError) {
-        try DataDirectory.checkInUse(withoutTrailingSlashes(path), fileSystem)
         log = try OfflineLog(path, fileSystem: fileSystem)
         try log.identity.checkIsOfNode(log.path, advice: "Start the host, and use `raft group recover`.")
         let vote = log.path + "/vote"

@@ -11,7 +11,7 @@ package struct GenerationGuard: Sendable {
     /// Call it before the directory is opened. ``NodeStart`` judges the empty directory of a single node.
     func checkStart() throws(RaftError) {
         let (path, id) = (settings.directory, settings.node.id)
-        try SupersededMark(in: path, fileSystem: fileSystem).check()
+        try EndMark(in: path, fileSystem: fileSystem).check()
         guard settings.kind == .host, settings.origin != .join,
             case .empty? = try? DataDirectory.contents(of: path, fileSystem: fileSystem)
         else {
@@ -47,6 +47,6 @@ package struct GenerationGuard: Sendable {
 
     /// Records that a later generation has replaced this one, and returns the error with which the process stops.
     package func superseded(by successor: NodeID) -> RaftError {
-        SupersededMark(in: settings.directory, fileSystem: fileSystem).leave(successor: successor)
+        EndMark(in: settings.directory, fileSystem: fileSystem).leave(successor: successor)
     }
 }

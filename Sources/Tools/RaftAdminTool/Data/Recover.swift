@@ -32,7 +32,7 @@ struct RecoverOptions: ParsableArguments {
 
     @Flag(
         help:
-            "Recover a copy for practice or to read it: the old cluster does not stop when it meets the result, which makes no regular backups."
+            "Recover for practice or to read the data, even if it was superseded. The old directory stays usable, and its cluster does not stop when it meets the result, which makes no regular backups."
     )
     var drill = false
 
@@ -81,7 +81,8 @@ struct RecoverPlan<Server: ServerData>: ParsableCommand {
     func run() throws {
         let recovery = try options.load(isKeyValue: Server.isKeyValue(directory: options.data))
         defer { recovery.close() }
-        let view = RecoverView(plan: recovery.plan, data: options.data, damage: recovery.damageNotes)
+        let view = RecoverView(
+            plan: recovery.plan, data: options.data, damage: recovery.damageNotes, isDrill: options.drill)
         switch output {
         case .table: try Console.out(view.text)
         case .json: try Console.out(view.json.text + "\n")
@@ -96,8 +97,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
             abstract: "Create a new cluster of one member from its data.",
             discussion: """
                 Prints the plan, and asks you to confirm it with the cluster's name. Writes a new data directory. The old one is \
-                kept, with a marker that prevents a node from starting on it. If the command is interrupted, run it again to \
-                finish: there is always one usable directory. Then start the node on the new directory, with its old \
+                kept. Except in a drill, it gets a marker that prevents a node from starting on it. If the command is interrupted, run it \
+                again with the same options. Then start the node on the new directory, with its old \
                 certificate, and add the other nodes with --join and empty data directories.
 
                 For a program with its own state machine, only that program can apply the log. The command then writes the file \
@@ -116,7 +117,9 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
 
     func run() throws {
         let isFinished: Bool
-        do throws(RaftError) { isFinished = try OfflineRecovery.finish(data: options.data, into: into) } catch {
+        do throws(RaftError) {
+            isFinished = try OfflineRecovery.finish(data: options.data, into: into, isDrill: options.drill)
+        } catch {
             throw Failure(error)
         }
         if isFinished {
@@ -128,7 +131,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         let recovery = try options.load(isKeyValue: isKeyValue)
         defer { recovery.close() }
         let (plan, options) = (recovery.plan, options)
-        try Console.out(RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes).text)
+        try Console.out(
+            RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes, isDrill: options.drill).text)
         if options.drill, options.address == nil {
             Console.error(
                 "the drill keeps this member's address, where clients of production would reach it; give it another with --address"

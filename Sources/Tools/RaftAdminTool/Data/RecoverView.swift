@@ -3,6 +3,7 @@ struct RecoverView {
     let plan: RecoveryPlan
     let data: String
     var damage: [String] = []
+    var isDrill = false
 
     private var survivor: Survivor { plan.survivor }
 
@@ -40,7 +41,7 @@ struct RecoverView {
         if let warning = plan.copiesWarning { rows.append(("copies", warning)) }
         let lost = plan.lost.map { "node \($0.id) (\(Self.life($0.incarnation)))" }
         let ended = (Succession.isDrill(plan.mark) ? [] : lost) + ["node \(survivor.node) in \(data)"]
-        rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data"))
+        if !isDrill { rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data")) }
         return Table(rows: rows.map { [$0, $1] }).text(color: false)
     }
 

@@ -127,32 +127,119 @@ struct OfflineRecoveryTests {
         #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
     }
 
-    @Test("A finished recovery from a copy is not taken for an interrupted recovery of the original")
-    func earlierRecovery() throws {
+    /// What a release before 0.8.0 has left just before it marked the old directory, and what a recovery from a copy leaves.
+    private static func unmarkedRecovery() throws -> SimulatedFileSystem {
         let disk = SimulatedFileSystem()
-        try Self.prepare(disk)
-        let recovery = try Self.recovery(disk)
-        try Self.apply(recovery)
+        try prepare(disk)
+        let recovery = try recovery(disk)
+        try apply(recovery)
         recovery.close()
-        // Without this mark, the directory equals the original from which it was copied.
         try disk.remove("/data/recovered")
+        return disk
+    }
+
+    private static func append(to path: String, _ disk: SimulatedFileSystem) throws {
+        let directory = try openDirectory(disk, path, mode: .existing)
+        defer { directory.close() }
+        let log = try SegmentedLog(directory: directory, segmentBytes: 4096)
+        defer { log.close() }
+        let next = try log.open().last.index.rawValue + 1
+        try log.write([.append(entries(.init(next), term: 4, sizes: [100]))])
+    }
+
+    private static func drill(_ disk: SimulatedFileSystem) throws(RaftError) {
+        var generator = SeededGenerator(seed: 5)
+        var succession = Succession(supersedesSource: false)
+        succession.isDrill = true
+        let recovery = try OfflineRecovery(
+            data: old, comparing: [], address: nil, acceptsLoss: false, succession: succession, fileSystem: disk,
+            using: &generator)
+        defer { recovery.close() }
+        try recovery.apply(into: "/drill", settings: Configuration(id: 1), machine: { Tape() })
+    }
+
+    @Test("A recovery from a copy is not taken for one of the original if either has gone on", arguments: [old, new])
+    func earlierRecovery(advanced: String) throws {
+        let disk = try Self.unmarkedRecovery()
+        try Self.append(to: advanced, disk)
         #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
         #expect(disk.contents(of: "/data/recovered") == nil)
     }
 
-    @Test("A program finishes the recovery that 0.6.0 has left before its last step")
-    func interruptedByEarlierRelease() throws {
+    enum Interruption: CaseIterable { case commandOf6, programOf6, release7 }
+
+    @Test("A recovery that an earlier release has left before its last step finishes", arguments: Interruption.allCases)
+    func interruptedByEarlierRelease(_ kind: Interruption) throws {
+        let disk = try Self.unmarkedRecovery()
+        if kind == .release7 { try disk.replace("/new/retiring", with: Array("/data\n".utf8)) }
+        // These two know whose result it is, so it may have been used.
+        if kind != .commandOf6 { try Self.append(to: Self.new, disk) }
+        // Release 0.6.0 passed on the revocations in the same step as it wrote the mark.
+        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
+        #expect(
+            try OfflineRecovery.finish(
+                data: Self.old, into: Self.new, isDrill: false, wasEmpty: kind == .programOf6, fileSystem: disk))
+        let error = #expect(throws: RaftError.self) { try openDirectory(disk, mode: .existing) }
+        #expect(error?.message.contains("Start the node on /new") == true)
+        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
+    }
+
+    @Test("The mark of an earlier release still ends the directory, and shows that its recovery is finished")
+    func earlierMark() throws {
+        let disk = try Self.unmarkedRecovery()
+        try disk.replace("/data/recovered", with: Array("/new\n".utf8))
+        let error = #expect(throws: RaftError.self) { try openDirectory(disk, mode: .existing) }
+        #expect(error?.message.contains("If that was only a drill, remove /data/recovered") == true)
+        #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk))
+    }
+
+    @Test("A drill changes nothing in the directory that it reads, and does not pass for a real recovery")
+    func drillMarksNothing() throws {
         let disk = SimulatedFileSystem()
         try Self.prepare(disk)
-        let recovery = try Self.recovery(disk)
-        try Self.apply(recovery)
-        recovery.close()
-        // That release passed on the revocations in the same step as it wrote this mark.
-        try disk.remove("/data/recovered")
-        try RevocationFile(.serials, in: Self.old, fileSystem: disk).write([3])
-        #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, wasEmpty: true, fileSystem: disk))
-        #expect(try DataDirectory.successor(of: Self.old, disk) == Self.new)
-        #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
+        func files() -> [String: [UInt8]] {
+            disk.snapshot().filter { $0.key.hasPrefix("/data/") && !$0.key.hasSuffix("lock") }
+        }
+        let before = files()
+        try Self.drill(disk)
+        #expect(try OfflineRecovery.finish(data: Self.old, into: "/drill", isDrill: true, fileSystem: disk))
+        #expect(try !OfflineRecovery.finish(data: Self.old, into: "/drill", fileSystem: disk))
+        #expect(files() == before)
+        try openDirectory(disk, mode: .existing).close()
+        try Self.apply(Self.recovery(disk))
+        #expect(try !OfflineRecovery.finish(data: Self.old, into: "/drill", fileSystem: disk))
+        #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, isDrill: true, fileSystem: disk))
+    }
+
+    @Test("Only a drill recovers from a generation that has ended", arguments: [false, true])
+    func endedGeneration(isRecovered: Bool) throws {
+        let disk = SimulatedFileSystem()
+        try Self.prepare(disk)
+        let mark = EndMark(in: Self.old, fileSystem: disk)
+        if isRecovered {
+            try mark.leave(recoveredInto: "/elsewhere", as: Incarnation(rawValue: 7))
+        } else {
+            _ = mark.leave(successor: 2)
+        }
+        let error = #expect(throws: RaftError.self) { try Self.recovery(disk) }
+        #expect(error?.message.contains(isRecovered ? "was recovered" : "was superseded") == true)
+        #expect(throws: RaftError.self) { try openDirectory(disk, mode: .existing) }
+        try OfflineDirectory(Self.old, fileSystem: disk).close()
+        try Self.drill(disk)
+    }
+
+    @Test("The end of a generation counts if only a compared member, or the owner of data that is set aside, knows it")
+    func endKnownElsewhere() throws {
+        let disk = try Self.diskWithRevocations()
+        try Self.prepare(disk, "/other/damaged/7", node: 2, count: 5)
+        _ = EndMark(in: "/other", fileSystem: disk).leave(successor: 3)
+        let compared = #expect(throws: RaftError.self) { try Self.recovery(disk, comparing: ["/other"]) }
+        #expect(compared?.message.contains("/other was superseded") == true)
+        var generator = SeededGenerator(seed: 9)
+        let aside = #expect(throws: RaftError.self) {
+            try OfflineRecovery(data: "/other/damaged/7", fileSystem: disk, using: &generator)
+        }
+        #expect(aside?.message.contains("/other was superseded") == true)
     }
 
     @Test("A program that completes the recovery later has the revocations of the compared members")
@@ -186,7 +273,7 @@ struct OfflineRecoveryTests {
         #expect(RevocationFile(.serials, in: Self.new, fileSystem: disk).read() == [3])
         var after = files()
         let mark = after.removeValue(forKey: "/data/recovered")
-        #expect(after == before && mark == Array("/new\n".utf8))
+        #expect(after == before && mark?.starts(with: "/new\n".utf8) == true)
         let error = #expect(throws: RaftError.self) { try openDirectory(disk, mode: .existing) }
         #expect(error?.message.contains("into /new") == true)
         #expect(throws: RaftError.self) { try Self.recovery(disk) }
@@ -195,7 +282,7 @@ struct OfflineRecoveryTests {
     }
 
     @Test(
-        "A crash at any change leaves the old or the new directory complete, and repeating the call finishes it"
+        "A crash at any change never leaves two directories on which a node starts, and repeating the calls finishes it"
     )
     func crash() throws {
         let whole = SimulatedFileSystem()
@@ -205,7 +292,7 @@ struct OfflineRecoveryTests {
         try Self.apply(recovery)
         recovery.close()
         var unfinished = 0
-        var unmarked = 0
+        var uncommitted = 0
         for moment in 0...(whole.changeCount - first) {
             for seed in 1...3 as ClosedRange<UInt64> {
                 let disk = SimulatedFileSystem()
@@ -218,12 +305,14 @@ struct OfflineRecoveryTests {
                 }
                 if seed == 1 { disk.killProcess() } else { disk.crash(using: &generator) }
                 let comment = "after \(moment) changes, seed \(seed)"
-                switch try DataDirectory.contents(of: Self.new, fileSystem: disk) {
-                case .ours:
-                    let isMarked = disk.contents(of: "/data/recovered") != nil
-                    if !isMarked { unmarked += 1 }
+                if disk.contents(of: "/data/recovered") != nil {
+                    if try DataDirectory.isUnfinished(Self.new, disk) {
+                        uncommitted += 1
+                        let error = #expect(throws: RaftError.self) { try Self.recovery(disk) }
+                        #expect(error?.message.contains("repeat it with --into /new") == true, "\(comment)")
+                    }
                     #expect(try OfflineRecovery.finish(data: Self.old, into: Self.new, fileSystem: disk), "\(comment)")
-                case .empty, .foreign:
+                } else {
                     unfinished += 1
                     // No node starts from the incomplete directory.
                     #expect(throws: RaftError.self) { try openDirectory(disk, Self.new, mode: .existing) }
@@ -237,7 +326,7 @@ struct OfflineRecoveryTests {
                 #expect(throws: RaftError.self, "\(comment)") { try openDirectory(disk, mode: .existing) }
             }
         }
-        #expect(unfinished > 20 && unmarked > 5)
+        #expect(unfinished > 20 && uncommitted > 5)
     }
 
     @Test("An incomplete directory is not mistaken for an empty one at a first start")
