@@ -12,6 +12,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
     public let state: ReplicatedState<Machine>
     let duties: Duties<Machine>
     let clock: NodeTime
+    private let readerCheck: ReaderCheck<Machine>?
     let measurement = Locked(StateMeasurement())
     private struct Shutdown {
         /// Returns when the service group of the calling task shuts down, or the task is cancelled. Set by a service.
@@ -42,9 +43,11 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         configuration.environment.isApplication = true
         configuration.environment.knowsAllWaiters = true
         let pressure = MessagePressure()
+        let readerCheck = ReaderCheck<Machine>(configuration)
         configuration.environment.forwardCheck = ForwardCheck<HostedCommand<Machine.Command>> { entry, _, _ in
             switch entry.content {
             case .bare(let command), .command(let command, _, _):
+                if let refusal = readerCheck?.refusal(of: command) { throw refusal }
                 if let refusal = pressure.refusal(of: command, for: Machine.self) { throw refusal }
                 return nil
             case .upkeep, .repair, .messages, .effects:
@@ -57,13 +60,16 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         let traces = configuration.tracer.map { EntryTraces($0) }
         configuration.tracer = traces
         self.clock = clock
+        self.readerCheck = readerCheck
         raft = try makeNode(configuration)
+        readerCheck?.attach(to: raft)
         if let actors = Machine.actorHooks {
             let waiters = StateWaiters(raft) { actors.recentChanges($0.application) }
             raft.attachment.withLock { $0 = waiters }
         }
         state = raft.state.part { $0.application }
-        duties = Duties(raft, clock, configuration, pressure: pressure, traces: traces, logger: logger)
+        duties = Duties(
+            raft, clock, configuration, pressure: pressure, readerCheck: readerCheck, traces: traces, logger: logger)
     }
 
     /// The current status of the node.
@@ -101,16 +107,13 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         }
     }
 
-    /// Why a message must not enter the log: it is too new, or the parked ones leave no room. Nil if it may.
+    /// Why a message must not enter the log: another release cannot decode it, or the parked ones leave no room. Nil if it may.
     package func admissionRefusal(of command: Machine.Command) -> RaftError? {
-        if raft.traps?.isVersionInForce == false, let actors = Machine.actorHooks {
-            let subject = ReleaseOutline.subject(
-                ofMessage: actors.messageName(command), to: actors.receiver(command).kind)
-            if let refusal = raft.settings.environment.firstVersions[subject].flatMap(raft.refusal(ofVersion:)) {
-                return refusal
-            }
-        }
-        return duties.receiver?.pressure.refusal(of: command, for: Machine.self)
+        readerCheck?.refusal(of: command, at: raft) ?? duties.receiver?.pressure.refusal(of: command, for: Machine.self)
+    }
+
+    package func outlineSubject(ofCommand bytes: ArraySlice<UInt8>) -> String? {
+        try? MessageHead(of: bytes).outlineSubject()
     }
 
     /// Proposes a client's commands. The replies are the program's own outputs.

@@ -38,7 +38,7 @@ package struct ReleaseCheck: Sendable {
 
     /// A host on a new machine knows the earlier release only from the others.
     package mutating func noteNewMessages(beside hosts: [NodeID: [UInt8]]) {
-        for other in hosts.values { outline.noteNewMessages(since: other) }
+        for (_, other) in hosts.sorted(by: { $0.key < $1.key }) { outline.noteNewMessages(since: other) }
     }
 
     /// False if this program was the last to run on the data.

@@ -179,6 +179,23 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
         loop.post(Block { [context] in done(context.connections.address(of: host)) })
     }
 
+    /// Another host, as this one hears it.
+    package struct OtherHost: Sendable {
+        package let id: NodeID
+        /// False once a call to it has failed or is not answered, and for one that has no directory.
+        package let mayBeRunning: Bool
+        /// Differs with each of its starts. Nil unless it can be called.
+        package let run: UInt64?
+    }
+
+    /// Call it on the host's loop.
+    package var otherHosts: [OtherHost] {
+        context.connections.sortedPeers.map { peer in
+            let run = peer.isReachable ? peer.beat?.disk?.run : nil
+            return OtherHost(id: peer.id, mayBeRunning: run != nil || peer.beat == nil && peer.failure == nil, run: run)
+        }
+    }
+
     // MARK: Backups
 
     // Call these on the host's loop.

@@ -72,31 +72,17 @@ struct GivingUpTests {
             try failures(cluster, of: "gone") == [nil, nil, nil] && failures(cluster, of: "reborn") == [[], [], []])
     }
 
-    @Test("It waits while the version is held")
+    @Test("A held version does not switch the limit off")
     func held() throws {
-        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
-        cluster.onEffect(of: Outbox.self) { _, _, _ in throw Bounce() }
-        try cluster.send(Outbox.Send(address: "bad"), to: "ann")
-        try cluster.advance(by: .seconds(3))
-        #expect(try failures(cluster, of: "ann") == [[], [], []])
-        try cluster.raiseVersion()
-        try cluster.advance(by: .seconds(10))
-        #expect(try failures(cluster, of: "ann").first == ["bad: bounced"])
-    }
-
-    @Test("While the version is held, an effect is repeated beyond its limit, so a short outage loses nothing")
-    func outageWhileHeld() throws {
         let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
         var attemptCount = 0
         cluster.onEffect(of: Outbox.self) { _, _, _ in
             attemptCount += 1
-            if attemptCount <= 5 { throw Bounce() }
+            throw Bounce()
         }
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")
         try cluster.advance(by: .seconds(10))
-        try cluster.raiseVersion()
-        try cluster.advance(by: .seconds(10))
-        #expect(try attemptCount == 6 && failures(cluster, of: "ann") == [[], [], []])
+        #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
     }
 
     @Test("A skipped entry ends the effect without telling the application, so it is not proposed again")

@@ -59,8 +59,8 @@ package struct NodeEnvironment: Sendable {
     var appliedMembers: AppliedMembers?
     /// A leader raises the cluster to it as soon as all can read it, unless the version is held.
     package var wantedVersion: ClusterVersion?
-    /// The application version that each new message of actors needs. Members may differ in it, so no entry may depend on it.
-    package var firstVersions: [String: UInt32] = [:]
+    /// The `MessageReaders` of a process with actors. Members may differ in them, so no entry may depend on them.
+    package var messageReaders: (any AnyObject & Sendable)?
     /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
     package var codesValues = false
     /// Set for applications and witnesses.

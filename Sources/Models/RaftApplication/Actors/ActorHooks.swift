@@ -19,7 +19,9 @@ public struct ActorHooks<Machine: Application>: Sendable {
     let groupCount: Int
     /// The actor that a client's message is for.
     let receiver: @Sendable (Machine.Command) -> ActorAddress
-    let messageName: @Sendable (Machine.Command) -> String
+    /// What every replica decodes of a client's message, and of one between actors.
+    let part: @Sendable (Machine.Command) -> MessagePart
+    let parts: @Sendable (AddressedMessage) -> [MessagePart]
     /// Whether each route of messages ends in this state machine.
     let holdsAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
@@ -77,7 +79,8 @@ extension ActorGroup {
             demand: { $0.demand(of: $1, caller: $2, in: $3) },
             groupCount: Service.groupCount,
             receiver: { ActorAddress(kind: $0.kind.name, id: $0.id) },
-            messageName: { $0.handler.name },
+            part: { part(of: $0) },
+            parts: { parts(of: $0) },
             holdsAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             apply: { try $0.apply(encoded: $1, at: &$2, in: &$3) },

@@ -69,6 +69,11 @@ struct MessageHead {
         TrapSubject(message: try text(at: nameRange), to: try text(at: kindRange), try id())
     }
 
+    /// Its name in a `ReleaseOutline`.
+    func outlineSubject() throws -> String {
+        ReleaseOutline.subject(ofMessage: try text(at: nameRange), to: try text(at: kindRange))
+    }
+
     /// The bytes of the message; nil if it has an idempotency key.
     var bodyWithoutKey: ArraySlice<UInt8>? { bytes.first == Self.listOfFour ? bytes[nameRange.upperBound...] : nil }
 

@@ -29,8 +29,7 @@ struct BatchAdmission<Machine: Application>: Sendable {
     private struct Conditions {
         /// The group's version of the service.
         let version: UInt32
-        /// Those of new messages, as far as they are above `version`.
-        let firstVersions: [String: UInt32]
+        let node: RaftNode<HostedApplication<Machine>>
         let logsMessages: Bool
         let parking: ParkingUsage.Excess?
         let traps: ReplicaTraps?
@@ -41,14 +40,19 @@ struct BatchAdmission<Machine: Application>: Sendable {
 
     let pressure: MessagePressure
     private let actors: ActorHooks<Machine>
+    private let readerCheck: ReaderCheck<Machine>?
     private let maximumCommandBytes: Int
     /// The last message of each route that took long to check. A slow check makes this member hand its leadership over.
     /// If nobody remembered the result, each leader would do so in each attempt.
     private let slowMessages = Locked<[MessageRoute: SlowMessage]>([:])
 
-    init(_ actors: ActorHooks<Machine>, pressure: MessagePressure, maximumCommandBytes: Int) {
+    init(
+        _ actors: ActorHooks<Machine>, pressure: MessagePressure, readerCheck: ReaderCheck<Machine>?,
+        maximumCommandBytes: Int
+    ) {
         self.actors = actors
         self.pressure = pressure
+        self.readerCheck = readerCheck
         self.maximumCommandBytes = maximumCommandBytes
     }
 
@@ -65,7 +69,7 @@ struct BatchAdmission<Machine: Application>: Sendable {
         let inForce = try version.get()
         let level = pressure.level
         let conditions = Conditions(
-            version: inForce, firstVersions: node.settings.environment.firstVersions.filter { $0.value > inForce },
+            version: inForce, node: node,
             logsMessages: node.withStatus { $0.clusterVersion >= .loggedMessages },
             parking: level?.parking, traps: node.traps, loop: node.loop,
             deadline: node.loop.now + HangWatch.interval,
@@ -127,10 +131,7 @@ struct BatchAdmission<Machine: Application>: Sendable {
         var check = Check(requiredVersion: message.requiredVersion, refusal: delivery.refusal)
         if check.requiredVersion <= conditions.version, check.refusal == nil {
             check = decode(message, of: delivery, conditions)
-        }
-        if !conditions.firstVersions.isEmpty, check.refusal == nil, message.purpose != .returned {
-            let subject = ReleaseOutline.subject(ofMessage: message.name, to: message.receiver.kind)
-            check.requiredVersion = max(check.requiredVersion, conditions.firstVersions[subject] ?? 0)
+            if let reason = reasonToWait(for: message, after: check, at: conditions.node) { return .notYet(reason) }
         }
         guard check.requiredVersion <= conditions.version else {
             let text =
@@ -141,6 +142,14 @@ struct BatchAdmission<Machine: Application>: Sendable {
         delivery.refusal = check.refusal
         delivery.fit(into: maximumCommandBytes)
         return .propose(DeliveryEntry.delivery(delivery).command, endsBatch: check.wasSlow)
+    }
+
+    /// A message that only some releases can decode waits, whichever of them leads.
+    private func reasonToWait(
+        for message: AddressedMessage, after check: Check, at node: RaftNode<HostedApplication<Machine>>
+    ) -> RaftError? {
+        guard let failure = check.refusal else { return readerCheck?.refusal(of: message, at: node) }
+        return readerCheck?.refusal(ofUndecodable: message, because: failure, at: node)
     }
 
     private func decode(_ message: AddressedMessage, of delivery: Delivery, _ conditions: Conditions) -> Check {

@@ -30,12 +30,13 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
 
     init(
         _ node: RaftNode<HostedApplication<Machine>>, _ actors: ActorHooks<Machine>, pressure: MessagePressure,
-        maximumCommandBytes: Int
+        readerCheck: ReaderCheck<Machine>?, maximumCommandBytes: Int
     ) {
         self.node = node
         self.maximumCommandBytes = maximumCommandBytes
         batchLimit = BatchLimit { [loop = node.loop] in loop.now }
-        admission = BatchAdmission(actors, pressure: pressure, maximumCommandBytes: maximumCommandBytes)
+        admission = BatchAdmission(
+            actors, pressure: pressure, readerCheck: readerCheck, maximumCommandBytes: maximumCommandBytes)
     }
 
     var pressure: MessagePressure { admission.pressure }

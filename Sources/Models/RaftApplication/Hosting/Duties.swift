@@ -57,14 +57,13 @@ final class Duties<Machine: Application>: Sendable {
     private let clock: NodeTime
     private let maximumReportCount: Int
     private let isOnHost: Bool
-    private let version: UInt32
     private let traces: EntryTraces?
     private let logger: Logger
     private let state = Locked(State())
 
     init(
-        _ node: Node, _ clock: NodeTime, _ settings: Configuration, pressure: MessagePressure, traces: EntryTraces?,
-        logger: Logger
+        _ node: Node, _ clock: NodeTime, _ settings: Configuration, pressure: MessagePressure,
+        readerCheck: ReaderCheck<Machine>?, traces: EntryTraces?, logger: Logger
     ) {
         self.node = node
         self.clock = clock
@@ -72,10 +71,11 @@ final class Duties<Machine: Application>: Sendable {
         self.logger = logger
         loop = node.loop
         isOnHost = settings.environment.share != nil
-        version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 64, 1), 1000)
         receiver = Machine.actorHooks.map {
-            MessageReceiver(node, $0, pressure: pressure, maximumCommandBytes: settings.maximumCommandBytes)
+            MessageReceiver(
+                node, $0, pressure: pressure, readerCheck: readerCheck,
+                maximumCommandBytes: settings.maximumCommandBytes)
         }
         sender = receiver.map { MessageSender(node, beside: $0, traces: traces, logger: logger) }
         recorder = EffectRecorder(node, maximumCommandBytes: settings.maximumCommandBytes)
@@ -226,7 +226,6 @@ final class Duties<Machine: Application>: Sendable {
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let isWithheld = context.effects.count > 0 && withholdsEffects
-        let mayGiveUp = context.effects.count == 0 || node?.withStatus { $0.applicationVersion >= version } == true
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
@@ -235,7 +234,7 @@ final class Duties<Machine: Application>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
-                timerHolds: timerHolds, mayGiveUp: mayGiveUp,
+                timerHolds: timerHolds,
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
@@ -382,10 +381,9 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
-    /// Needs this program's version, because an earlier one would not tell its application, or not read the entry.
     private func giveUp(_ attempt: DutyRules.Attempt, because reason: String, in term: Term) {
         let command = HostedCommand<Machine.Command>(
-            .repair(.unstamped, .giveUp(attempt.id, reason: reason)), requiredVersion: version)
+            .repair(.unstamped, .giveUp(attempt.id, reason: reason)), requiredVersion: Machine.firstVersion)
         node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             if result.failure == nil { logger.notice("effect \(attempt.id) is given up: \(reason)") }
             ended(attempt, in: term, result.failure.map { RaftError($0.code, "it cannot be given up: \($0.message)") })

@@ -74,18 +74,17 @@ struct DutyRules {
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
     ///   - timerHolds: nil if entries cannot name holds.
-    ///   - mayGiveUp: false while this program's version is not in use. Effects are then repeated beyond their limit.
     ///   - limits: asked once for each of the ``newEffects(in:)`` that is not held.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
-        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds? = nil, mayGiveUp: Bool = true,
+        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds? = nil,
         limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
         let patience = min(timeout, .seconds(1 << 30)) + Self.grace
         var step = Step(stuck: abandon(before: now - patience, now: now))
         enqueue(context, limits)
         for name in queues.keys.sorted() {
-            fillSlots(of: name, context, slotCount: slotCount, mayGiveUp: mayGiveUp, now: now, &step)
+            fillSlots(of: name, context, slotCount: slotCount, now: now, &step)
         }
         var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
@@ -185,7 +184,7 @@ struct DutyRules {
     }
 
     private mutating func fillSlots<Machine>(
-        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, mayGiveUp: Bool, now: Instant,
+        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, now: Instant,
         _ step: inout Step
     ) {
         while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
@@ -198,8 +197,7 @@ struct DutyRules {
             running[id] = (attempt.number, now, limits)
             queues[name]?.takeSlot(isRetry: attempt.number > 1)
             earliestStart = earliestStart ?? now
-            let mayRepeat = !mayGiveUp && stuckCounts[id] != Self.maximumStuckCount
-            if let failure = failures[id], failure.isFinal, !mayRepeat {
+            if let failure = failures[id], failure.isFinal {
                 step.giveUp.append((attempt, failure.reason))
             } else {
                 step.start.append(attempt)

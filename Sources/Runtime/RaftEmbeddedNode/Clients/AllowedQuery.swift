@@ -21,9 +21,7 @@ struct AllowedQuery<Machine: StateMachine>: Sendable {
     where Asked.Machine == Machine {
         self.subject = subject
         admit = { request, call in
-            let query = try call.reading("query") {
-                try CodedValue.message(Asked.self, from: request.query, isStrict: true)
-            }
+            let query = try call.decode(Asked.self, from: request.query)
             guard call.service.isForHosts || isAllowed(call.group, query, call.call.principal) else {
                 throw call.denial("ask this \(request.name)")
             }

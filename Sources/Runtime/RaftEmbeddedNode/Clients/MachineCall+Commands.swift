@@ -79,7 +79,7 @@ extension MachineCall {
     private func admit(_ request: ReceivedCommand, noting decoded: inout [Machine.Command]?, buffer: inout [UInt8])
         throws(RPCStatus) -> EncodedCommand
     {
-        let command = try reading("command") { try Machine.Command(decoding: request.command) }
+        let command = try decode(command: request.command)
         if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
         guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
             throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)

@@ -74,7 +74,7 @@ extension MachineCall {
                 type = service.rules.queries[request.name]
             }
             do {
-                guard let type else { throw unknown(request.name) }
+                guard let type else { throw node.refusal(ofUndecodable: nil, otherwise: unknown(request.name)) }
                 if let held = scope.refusal(at: position) { throw RPCStatus(held) }
                 admitted.append(.admitted(try type.admit(request, self)))
             } catch {

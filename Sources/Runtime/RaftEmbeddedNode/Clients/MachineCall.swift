@@ -42,6 +42,21 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
         }
     }
 
+    /// Decodes a command. During a rollout, the refusal of one that another host knows is not final.
+    func decode(command bytes: ArraySlice<UInt8>) throws(RPCStatus) -> Machine.Command {
+        do { return try reading("command") { try Machine.Command(decoding: bytes) } } catch {
+            guard let subject = node.outlineSubject(ofCommand: bytes) else { throw error }
+            throw node.refusal(ofUndecodable: subject, otherwise: error)
+        }
+    }
+
+    /// The same for a query.
+    func decode<Asked: Query>(_: Asked.Type, from bytes: [UInt8]) throws(RPCStatus) -> Asked {
+        do { return try reading("query") { try CodedValue.message(Asked.self, from: bytes, isStrict: true) } } catch {
+            throw node.refusal(ofUndecodable: nil, otherwise: error)
+        }
+    }
+
     /// - Parameter detail: only for the audit log.
     func denial(_ action: String, detail: String? = nil) -> RPCStatus {
         let action = group.isEmpty ? action : "\(action) in group \(group)"
@@ -58,6 +73,12 @@ extension ServingNode {
     package var traps: ReplicaTraps? { raft.traps }
     func check(commandBytes count: Int) throws(RPCStatus) {
         do throws(RaftError) { try raft.check(payloadBytes: count) } catch { throw RPCStatus(error) }
+    }
+    /// See `ReaderRules.refusal(ofUndecodable:version:because:)`.
+    func refusal(ofUndecodable subject: String?, otherwise final: RPCStatus) -> RPCStatus {
+        let refusal = raft.settings.messageReaders?.rules.refusal(
+            ofUndecodable: subject, version: raft.withStatus { $0.applicationVersion }, because: final.message)
+        return refusal.map { RPCStatus($0) } ?? final
     }
     func codingCommands(_ body: () -> Void) { raft.codingCommands(body) }
     fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }

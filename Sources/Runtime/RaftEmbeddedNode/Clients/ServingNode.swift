@@ -29,8 +29,11 @@ package protocol ServingNode<Served>: AnyObject, Sendable {
         encode: @escaping @Sendable (Served.Output) -> [UInt8],
         completion: @escaping @Sendable ([EncodedReply]) -> Void)
 
-    /// Why the work that waits leaves no room for a command; nil if it does.
+    /// Why a command must not enter the log now; nil if it may.
     func admissionRefusal(of command: Served.Command) -> RaftError?
+
+    /// The name that a `ReleaseOutline` has for a message to an actor; nil for other bytes.
+    func outlineSubject(ofCommand bytes: ArraySlice<UInt8>) -> String?
 
     /// - Parameter scope: what the audit log says before an action.
     func adminServices(_ shared: SharedServices, scope: String) -> MachineServices
@@ -60,4 +63,5 @@ extension RaftNode: ServingNode {
 
     package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
     package func admissionRefusal(of command: Machine.Command) -> RaftError? { nil }
+    package func outlineSubject(ofCommand bytes: ArraySlice<UInt8>) -> String? { nil }
 }

@@ -40,7 +40,7 @@ package final class DurableNode<Node: ServingNode>: Sendable {
                     on: server.storedReplicas(machine, checked), hasData: server.recovered.last != .zero, logger: logger
                 )
                 withdraw = record(check, in: settings.directory)
-                checked.environment.firstVersions = check.outline.firstVersions
+                checked.environment.messageReaders = MessageReaders(check.outline)
             }
             var made: NodeServer.Member<Machine>?
             let node = try Node.make(checked, on: server.shared.loop, settings.system, logger: logger) {

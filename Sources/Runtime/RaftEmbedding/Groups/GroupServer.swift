@@ -18,8 +18,12 @@ package final class GroupServer<Node: HostedNode>: Sendable {
     private let memory: MemoryMonitor<Node>?
     private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
-    /// Known once the release is checked, before any replica starts.
-    private let firstVersions = Locked<[String: UInt32]>([:])
+    /// For the rare calls to other hosts.
+    private let calls: HostCalls
+    /// Nil without actors. Set when the release is checked, before any replica starts.
+    private let readers = Locked<MessageReaders?>(nil)
+
+    var messageReaders: MessageReaders? { readers.withLock { $0 } }
 
     private var services: any ProcessServices { resources.services }
 
@@ -93,11 +97,12 @@ package final class GroupServer<Node: HostedNode>: Sendable {
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
         replays = HostReplayChecks(services)
+        calls = HostCalls(from: host, resources.dial)
         replicas = LocalReplicas(makeClientLoop: resources.makeClientLoop) {
-            [replays, firstVersions, weak host] plan throws(RaftError) in
+            [replays, readers, weak host] plan throws(RaftError) in
             var configuration = plan.configuration
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
-            configuration.environment.firstVersions = firstVersions.withLock { $0 }
+            configuration.environment.messageReaders = readers.withLock { $0 }
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             return try Node.make(
                 configuration, on: plan.loop, settings.system, logger: plan.logger, makeNode: plan.makeNode)
@@ -118,7 +123,7 @@ package final class GroupServer<Node: HostedNode>: Sendable {
             waits: HostCalls(from: host, resources.dial), callers: services.callers, audit: services.audit,
             timers: services.nodeLoop,
             exporter: ActorExporter(thread: services.lazyThread(named: "raft-exports")), monitor: callMonitor)
-        backups = HostBackupService(host, HostCalls(from: host, resources.dial)) { [replicas] in
+        backups = HostBackupService(host, calls) { [replicas] in
             replicas[$0]?.batchReceiver
         }
     }
@@ -128,9 +133,10 @@ package final class GroupServer<Node: HostedNode>: Sendable {
         let logger = services.logger
         var check = ReleaseCheck(of: Node.self, initial: nil, services.settings) { logger.warning("\($0)") }
         // A host must be able to start again, whatever runs beside it. The settings of a drill may list the hosts of production.
-        let others = check.isNewProgram && !host.generation.isDrill ? await outlinesOfOtherHosts() : [:]
+        let asksOthers = check.isNewProgram && !host.generation.isDrill
+        let listed = services.settings.hosts.filter { $0.key != host.id }
+        let others = asksOthers ? await outlines(of: listed) : [:]
         check.noteNewMessages(beside: others)
-        firstVersions.withLock { $0 = check.outline.firstVersions }
         let result: Result<Void, RaftError>? = await resources.wait { [check] done in
             resources.loops.disk.post(
                 Block { [host, replays] in
@@ -149,25 +155,43 @@ package final class GroupServer<Node: HostedNode>: Sendable {
         guard let result else { throw RaftError(.stopped, "host \(host.id) has stopped") }
         try result.get()
         check.accept()
-        let response = ReleaseResponse(outline: check.encoded).encoded
-        resources.serve(HostMethods.release) { $0.respond(response) }
+        let own = ReleaseResponse(outline: check.encoded).encoded
+        let watch = MessageReaders(check.outline).map { ReleaseWatch($0, of: host, calls) }
+        resources.serve(HostMethods.release) { call in
+            if !call.request.isEmpty, let other = call.principal.node,
+                let told = try? ReleaseResponse(decoding: call.request)
+            {
+                watch?.hear(told.outline, from: other)
+            }
+            call.respond(own)
+        }
+        guard let watch else { return }
+        watch.readers.update { rules in
+            rules.note(hosts: listed.mapValues { _ in true })
+            for (other, outline) in others { rules.note(outline, of: other) }
+        }
+        readers.withLock { $0 = watch.readers }
+        services.every(ReleaseWatch<Machine>.interval, atOnce: false) { [loop = host.loop] in
+            loop.post(Block { watch.tick() })
+        }
+        _ = await outlines(of: listed.filter { others[$0.key] != nil }, telling: own)
     }
 
     /// Leaves out a host that does not answer, or is too old for the question.
-    private func outlinesOfOtherHosts() async -> [NodeID: [UInt8]] {
+    private func outlines(of hosts: [NodeID: String], telling own: [UInt8] = []) async -> [NodeID: [UInt8]] {
         await withTaskGroup(of: (NodeID, [UInt8]?).self) { group in
-            for (other, address) in services.settings.hosts.sorted(by: { $0.key < $1.key }) where other != host.id {
-                group.addTask { (other, await self.outline(of: other, at: address)) }
+            for (other, address) in hosts.sorted(by: { $0.key < $1.key }) {
+                group.addTask { (other, await self.outline(of: other, at: address, telling: own)) }
             }
             return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
         }
     }
 
-    private func outline(of other: NodeID, at address: String) async -> [UInt8]? {
+    private func outline(of other: NodeID, at address: String, telling own: [UInt8]) async -> [UInt8]? {
         let timeout = Duration.seconds(2)
         guard let channel = try? await resources.connect(to: other, at: address, timeout: timeout) else { return nil }
         let answer = await resources.wait {
-            channel.callMember(HostMethods.release, [], timeout: timeout, completion: $0)
+            channel.callMember(HostMethods.release, own, timeout: timeout, completion: $0)
         }
         await channel.close()
         return answer.flatMap { try? ReleaseResponse(decoding: $0.get()).outline }

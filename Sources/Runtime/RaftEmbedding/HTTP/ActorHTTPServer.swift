@@ -11,6 +11,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     }
 
     private let table: JSONCallTable
+    private let readers: MessageReaders?
     private let isTracing: Bool
     private let audit: AuditLog
     private let makeLoop: @Sendable () -> any Loop
@@ -28,6 +29,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         let template = server.host.template
         let connect = server.routers(over: HostMethods.relay)
         self.table = table
+        readers = server.messageReaders
         isTracing = template.tracer != nil
         audit = shared.audit
         makeLoop = server.resources.makeClientLoop
@@ -41,7 +43,8 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         }
         shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor, health = shared.health] in
             ActorHTTPService(
-                server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor, health: health)
+                server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor, health: health,
+                readers: readers)
         }
     }
 
@@ -151,7 +154,11 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     }
 
     private func fail(_ call: HTTPCall, _ error: any Error) {
-        let failure = HTTPFailure(error)
+        var failure = HTTPFailure(error)
+        if failure.reason == .invalidJSON, !call.request.call.isQuery {
+            failure.undecodable = ReleaseOutline.subject(ofMessage: call.request.call.name, to: call.request.call.kind)
+            failure = failure.considering(readers)
+        }
         // The host that has refused records it too, but knows neither the caller's address nor its certificate.
         if failure.reason == .notAuthorized {
             recordRefusal(of: call.caller, "may not call over HTTP: \(call.request.subject.text)")

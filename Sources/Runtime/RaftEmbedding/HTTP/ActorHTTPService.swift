@@ -16,6 +16,7 @@ struct ActorHTTPService: HTTPService {
     let executor: (any TaskExecutor)?
     var monitor: CallMonitor?
     var health = HealthCheck()
+    var readers: MessageReaders?
 
     var streamType: String { EventStream.mediaType }
     /// Below the limit of other messages, because JSON takes many times its size while it is decoded.
@@ -33,8 +34,9 @@ struct ActorHTTPService: HTTPService {
             case .call(let request): return try begin(request, body: body, answers: answers)
             }
         } catch {
-            connection.ended(HTTPCall.method, error.reason.code)
-            answers.post(.failure(error))
+            let failure = error.considering(readers)
+            connection.ended(HTTPCall.method, failure.reason.code)
+            answers.post(.failure(failure))
         }
         return HTTPExchange()
     }

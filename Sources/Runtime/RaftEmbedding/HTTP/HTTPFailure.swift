@@ -49,6 +49,8 @@ struct HTTPFailure: Error {
     /// The path to the part of the JSON that is wrong.
     private var field: [JSONFault.Step]?
     private var allowedMethods: String?
+    /// The message that this release does not know or cannot decode, as a `ReleaseOutline` names it.
+    var undecodable: String?
 
     init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false, isFromReplica: Bool = false) {
         self.reason = reason
@@ -87,6 +89,14 @@ struct HTTPFailure: Error {
             field = error.jsonFault?.path
         default: self.init(.refused, "\(error)")
         }
+    }
+
+    /// During a rollout, the refusal of a message that another host knows is not final.
+    func considering(_ readers: MessageReaders?) -> HTTPFailure {
+        guard let undecodable, let refusal = readers?.rules.refusal(ofUndecodable: undecodable, because: message) else {
+            return self
+        }
+        return HTTPFailure(.needsUpgrade, refusal.message)
     }
 
     private static func reason(of error: RaftClientError) -> Reason {

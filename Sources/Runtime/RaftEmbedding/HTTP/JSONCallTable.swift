@@ -32,12 +32,17 @@ final class JSONCallTable: Sendable {
 
     /// A name that both an open message and a query have means the message, unless `prefersQuery`.
     func call(named name: String, of kind: String, prefersQuery: Bool) throws(HTTPFailure) -> JSONCall {
+        func unknown(_ reason: HTTPFailure.Reason, _ text: String) -> HTTPFailure {
+            var failure = HTTPFailure(reason, text)
+            failure.undecodable = ReleaseOutline.subject(ofMessage: name, to: kind)
+            return failure
+        }
         guard let all = calls[kind] else {
-            throw HTTPFailure(.unknownKind, "there is no kind \(ActorNames.shown(name: kind)); see GET /actors")
+            throw unknown(.unknownKind, "there is no kind \(ActorNames.shown(name: kind)); see GET /actors")
         }
         let named = all.filter { $0.name == name }
         guard let last = named.last else {
-            throw HTTPFailure(
+            throw unknown(
                 .unknownCall, "\(kind) has no message or query \(ActorNames.shown(name: name)); see GET /actors")
         }
         return prefersQuery || !named[0].isOpenToClients ? last : named[0]
