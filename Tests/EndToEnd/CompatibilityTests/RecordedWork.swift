@@ -45,7 +45,7 @@ enum RecordedWork {
         try #require(try await group(of: sender, at: hosts) != group(of: receiver, at: hosts))
         for group in groups {
             try await eventually("\(group) writes the newest format") {
-                try await hosts.run("cluster", "version", "--group", group).text.hasPrefix("cluster version 6\n")
+                try await hosts.run("cluster", "version", "--group", group).text.hasPrefix("cluster version 7\n")
             }
         }
         try await trap(by: "tip-later", at: hosts)

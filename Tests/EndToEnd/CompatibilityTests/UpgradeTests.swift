@@ -44,7 +44,7 @@ struct UpgradeTests {
         let group = try await RecordedWork.group(of: "shop", kind: "till", at: hosts)
         try await eventually("a key has raised the version") {
             #expect(try await RecordedWork.pay(1, at: hosts) == 1)
-            return try await hosts.require("cluster", "version", "--group", group).hasPrefix("cluster version 6\n")
+            return try await hosts.require("cluster", "version", "--group", group).hasPrefix("cluster version 7\n")
         }
         #expect(try await RecordedWork.total(at: hosts) == payments)
         try await RecordedWork.expectEveryMessageOnce(at: hosts)

@@ -25,13 +25,15 @@ private enum Firm: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-@Suite("The keys of one call's effects")
+@Suite("The keys of one call's effects at cluster version 6")
 struct EffectKeyTests {
     private let people = (0..<20).map { "person \($0 % 18)" }
 
-    private func context(paying people: [String], version: ClusterVersion = .newest) throws -> ApplicationContext<
-        ActorGroup<Firm>
-    > {
+    private func context(paying people: [String], version: ClusterVersion = .unorderedEffects) throws
+        -> ApplicationContext<
+            ActorGroup<Firm>
+        >
+    {
         var replica = LoneReplica<ActorGroup<Firm>>(ActorGroup(), version: version)
         try replica.apply(.init(Payroll.Pay(people: people), to: "a"))
         return replica.machine.context
@@ -70,8 +72,12 @@ struct EffectKeyTests {
         #expect(try order([[2, 1], [1, 2]]) == [1, 0])
     }
 
-    @Test("Entries of an earlier cluster version keep their keys")
-    func released() throws { #expect(try byKey(context(paying: people, version: .idempotencyKeys)) == people) }
+    @Test(
+        "At other cluster versions they follow the requests",
+        arguments: [ClusterVersion.idempotencyKeys, .loggedEffects])
+    func otherVersions(version: ClusterVersion) throws {
+        #expect(try byKey(context(paying: people, version: version)) == people)
+    }
 
     @Test("The effects still begin in the order of their requests, also after a snapshot")
     func order() throws {

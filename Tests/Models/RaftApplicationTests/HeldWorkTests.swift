@@ -51,6 +51,7 @@ struct HeldWorkTests {
     mutating func effects() {
         let ids = (0..<3).map { EffectID(index: 1, number: $0) }
         for id in ids { replica.machine.context.effects.append("", id) }
+        replica.machine.context.clusterVersion = .heldNames
         rules.hold(ids[0], because: "held")
         #expect(step().start.map(\.id) == [ids[1]])
         rules.hold(ids[1], because: "held")

@@ -68,21 +68,23 @@ struct ReleaseTests {
         #expect(cluster.effects.map(\.effect) == (1...5).map(Work.charge) + [.mail(6), .charge(6)])
     }
 
-    @Test(
-        "Changed effects of an unfinished entry are refused; if accepted, the finished one stays finished",
-        arguments: [false, true])
-    func unfinishedEntry(isAccepted: Bool) throws {
+    @Test("An unfinished entry keeps the effects that were logged, in the replay of a release that requests others")
+    func unfinishedEntry() throws {
         let cluster = try TestCluster(
-            nodeCount: 1, configure: { ($0.snapshotPolicy, $0.acceptsChangedReplay) = (.manual, isAccepted) },
-            from: Shop.release(1, requests: [Work.charge, Work.ship]),
+            nodeCount: 1, configure: keepLog, from: Shop.release(1, requests: [Work.charge, Work.ship]),
             to: Shop.release(2, requests: [Work.mail, Work.charge, Work.ship]))
-        cluster.onEffect { work, _ in if work == .ship(1) { throw Unexpected("no van") } }
+        var ids: Set<EffectID> = []
+        cluster.onEffect { work, id in
+            guard work == .ship(1) else { return }
+            ids.insert(id)
+            throw Unexpected("no van")
+        }
         try cluster.propose(Buy(order: 1))
-        guard isAccepted else { return #expect(refusal { try cluster.upgrade(1) }.contains("(effects)")) }
         try cluster.upgrade(1)
         cluster.onEffect { _, _ in }
         try cluster.advance(by: .seconds(5))
-        #expect(cluster.effects.map(\.effect) == [.charge(1), .mail(1), .ship(1)])
+        #expect(cluster.effects.map(\.effect) == [.charge(1), .ship(1)])
+        #expect(ids == Set(cluster.effects.suffix(1).map(\.id)))
     }
 
     @Test("For the same program a report removes exactly its effects, also twice, and its notes name no effect")

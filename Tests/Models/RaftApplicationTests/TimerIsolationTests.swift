@@ -50,7 +50,7 @@ extension LoneReplica where Machine == ActorGroup<Game> {
 struct TimerIsolationTests {
     private typealias Replica = LoneReplica<ActorGroup<Game>>
 
-    private func replica(faulty timers: [Int], version: ClusterVersion = .newest) throws -> Replica {
+    private func replica(faulty timers: [Int], version: ClusterVersion) throws -> Replica {
         var replica = Replica(ActorGroup(), version: version)
         try replica.apply(.init(Player.Plan(timers: timers), to: "faulty"))
         for id in ["a", "b"] { try replica.apply(.init(Player.Plan(timers: [1, 2]), to: id)) }
@@ -60,8 +60,9 @@ struct TimerIsolationTests {
 
     @Test("A faulty one changes neither the random numbers nor the effects of others", arguments: [[], [0], [3, 4]])
     func neighbours(timers: [Int]) throws {
-        let leader = try replica(faulty: [1])
-        var follower = try replica(faulty: timers)
+        // The leader's report has notes only at a version that does not log effects.
+        let leader = try replica(faulty: [1], version: .unorderedEffects)
+        var follower = try replica(faulty: timers, version: .unorderedEffects)
         let context = leader.machine.context
         let report = context.effects.report(
             leader.effectIDs(of: "faulty"), through: context.entry.index, of: ActorGroup<Game>.self)
