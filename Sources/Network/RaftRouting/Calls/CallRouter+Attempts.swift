@@ -209,6 +209,8 @@ extension CallRouter {
             }
             reportWrites(now: now)
         }
+        // A `NodeFinder` keeps an administrator's calls in one generation.
+        guard method.purpose != .admin || generations == nil else { return nil }
         guard let endpoint = first ?? usual,
             let channel = pool.openChannel(to: endpoint, purpose: method.purpose),
             !channel.isInDoubt || endpoints.count == 1

@@ -15,6 +15,8 @@ package final class CallRouter: Sendable {
     let leaderSearch: LeaderSearch
     /// Nil in a simulation, and in the router of a group.
     package let tls: TLSContext?
+    /// Nil in a simulation.
+    let generations: ClientGenerations?
     package let clock: any ClientClock
     let random: @Sendable () -> Double
     /// Runs the client's own tasks; nil for the default executor.
@@ -32,15 +34,14 @@ package final class CallRouter: Sendable {
         endpoints: [String], inGroup name: String? = nil, tls: TLSContext, group: (any EventLoopGroup)? = nil,
         options: RaftClientOptions
     ) {
+        let generations = ClientGenerations(endpoints: endpoints, timeout: options.bounded.timeout)
         var connector: any Connector = TLSConnector(
             tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates,
-            generations: (
-                GenerationWatch(endpoints: endpoints), GenerationWatch(endpoints: endpoints, isAdministrator: true)
-            ))
+            generations: generations)
         if let name { connector = GroupConnector(group: name, base: connector) }
         self.init(
             endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),
-            random: { .random(in: 0..<1) }, tls: tls)
+            random: { .random(in: 0..<1) }, tls: tls, generations: generations)
     }
 
     /// - Parameters:
@@ -49,12 +50,13 @@ package final class CallRouter: Sendable {
     package init(
         endpoints: [String], connector: any Connector, options: RaftClientOptions, clock: any ClientClock,
         random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil,
-        tls: TLSContext? = nil
+        tls: TLSContext? = nil, generations: ClientGenerations? = nil
     ) {
         let options = options.bounded
         self.endpoints = endpoints
         self.options = options
         self.tls = tls
+        self.generations = generations ?? parent?.generations
         self.clock = clock
         self.random = random
         self.executor = executor
@@ -63,7 +65,9 @@ package final class CallRouter: Sendable {
         let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
         self.directory = directory
         leaderSearch = LeaderSearch(on: executor, sharing: parent?.leaderSearch)
-        pool = ConnectionPool(connector, clock: clock, timeout: options.connectTimeout, on: executor) {
+        pool = ConnectionPool(
+            connector, generations: generations, clock: clock, timeout: options.connectTimeout, on: executor
+        ) {
             endpoint, time in
             let (now, jitter) = (clock.now, time == nil ? random() : 0)
             directory.withLock { directory in

@@ -39,6 +39,7 @@ final class ConnectionPool: Sendable {
     }
 
     private let connector: any Connector
+    private let generations: ClientGenerations?
     private let clock: any ClientClock
     /// The timeout for connecting.
     private let timeout: Duration
@@ -51,15 +52,19 @@ final class ConnectionPool: Sendable {
     private static let stagger = Duration.milliseconds(10)
 
     /// - Parameters:
+    ///   - generations: with it, the first attempt dials all endpoints, and no connection is used before they have had a
+    ///     moment to answer. Otherwise a client might never meet the successor of the first node that it reaches.
     ///   - executor: runs the tasks that connect; nil for the default executor.
     ///   - onAttempt: called after each attempt to connect, with the time that it took; nil if it failed.
     init(
-        _ connector: any Connector, clock: any ClientClock, timeout: Duration, on executor: (any TaskExecutor)? = nil,
+        _ connector: any Connector, generations: ClientGenerations? = nil, clock: any ClientClock, timeout: Duration,
+        on executor: (any TaskExecutor)? = nil,
         onAttempt: @escaping @Sendable (_ endpoint: String, _ time: Duration?) -> Void
     ) {
         self.executor = executor
         self.onAttempt = onAttempt
         self.connector = connector
+        self.generations = generations
         self.clock = clock
         self.timeout = timeout
     }
@@ -165,6 +170,9 @@ final class ConnectionPool: Sendable {
             }
             let attempt = Attempt(on: executor)
             attempt.begin { [self] in
+                if let generations, generations.beginFirstContact(for: key.purpose) {
+                    for endpoint in generations.endpoints { prepare(endpoint, purpose: key.purpose) }
+                }
                 let begun = clock.now
                 let result: Result<any Channel, RPCStatus>
                 do throws(RPCStatus) {
@@ -175,6 +183,7 @@ final class ConnectionPool: Sendable {
                 }
                 let isOpen = if case .success = result { true } else { false }
                 onAttempt(key.endpoint, isOpen ? clock.now - begun : nil)
+                if isOpen { await generations?.awaitFirstContact(for: key.purpose, on: clock) }
                 return await finish(key, result)
             }
             state.slots[key] = .connecting(attempt)

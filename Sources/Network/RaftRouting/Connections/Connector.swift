@@ -79,13 +79,13 @@ struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
     var reloads = false
-    var generations: (client: GenerationWatch, admin: GenerationWatch)?
+    var generations: ClientGenerations?
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
         if reloads { tls.reloadIfChanged() }
-        let generations = purpose == .client ? generations?.client : generations?.admin
+        let generations = generations?.watch(for: purpose)
         do {
             let connection = try await RPCConnection.connectEagerly(
                 to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout, generations: generations)

@@ -72,6 +72,7 @@ package final class NodeFinder {
             case .ask(let endpoint, let forwards):
                 guard let channel = client.pool.openChannel(to: endpoint, purpose: purpose), canAnswerInTime(endpoint)
                 else { continue }
+                if purpose == .admin, try await !isOfChosenGeneration(endpoint) { continue }
                 if forwards, view.leader == nil { client.directory.withLock { $0.forwardedBlindly() } }
                 return Place(endpoint: endpoint, channel: channel.avoiding(view.unreachedLeader), forwards: forwards)
             case .connect(let endpoints, let isBrief): try await connect(to: endpoints, isBrief: isBrief)
@@ -87,6 +88,16 @@ package final class NodeFinder {
                 try await rest(isSearch: servers != .anyNode && deadline != nil && errors.areFromNode)
             }
         }
+    }
+
+    /// Other clients have no connections to other generations.
+    private func isOfChosenGeneration(_ endpoint: String) async throws(RaftClientError) -> Bool {
+        if let refusal = client.generationRefusal(at: endpoint) {
+            errors.note(RPCStatus(.unavailable, refusal, wasSent: false), at: endpoint)
+            return false
+        }
+        try await client.checkRivals(of: endpoint, within: min(left / 4, .seconds(1)))
+        return true
     }
 
     /// A write whose refusal arrives after the deadline would end with an unknown outcome, although nothing has happened.

@@ -84,6 +84,24 @@ struct GenerationWatchTests {
         #expect(seen.demand(at: "c").refusal(of: production) == nil)
     }
 
+    @Test("An administrator knows which of its endpoints are superseded or a drill, in whatever order it meets them")
+    func refusals() {
+        let all: [(String, ClusterGeneration)] = [
+            ("old", .init(id: 5)), ("new", .init(id: 6, superseded: [5])), ("drill", Self.drill),
+            ("unrelated", .init(id: 8, superseded: [7])),
+        ]
+        for order in [all, all.reversed()] {
+            var seen = SeenGenerations(listed: all.map(\.0), isAdministrator: true)
+            for (endpoint, generation) in order {
+                #expect(!seen.hasTriedAll)
+                seen.accepted(generation, at: endpoint)
+            }
+            #expect(seen.hasTriedAll)
+            #expect(all.map(\.0).filter { seen.refusal(at: $0) != nil } == ["old", "drill"])
+            #expect(all.map(\.0).filter { seen.isRival(of: "new", $0) } == ["unrelated"])
+        }
+    }
+
     @Test("An earlier release counts as production, and an empty node as neither")
     func unknown() {
         for generation in [nil, ClusterGeneration(id: 0)] {

@@ -8,6 +8,8 @@ struct SeenGenerations {
     let isAdministrator: Bool
     private var tried: Set<String> = []
     private var latest: ClusterGeneration?
+    /// The generation that each endpoint has announced last.
+    private var met: [String: ClusterGeneration] = [:]
     private var (hasMetProduction, usesDrill) = (false, false)
 
     init(listed: [String], isAdministrator: Bool = false) {
@@ -31,12 +33,28 @@ struct SeenGenerations {
         return GenerationDemand(kind: kind, latest: latest)
     }
 
+    var hasTriedAll: Bool { tried.count == listed.count }
+
+    /// Why a client that has met the same nodes would refuse this one. An administrator stays connected to it.
+    func refusal(at endpoint: String) -> String? {
+        guard let generation = met[endpoint] else { return nil }
+        let successor = met.values.filter { $0.supersedes(generation) }.max { $0.id < $1.id }
+        return GenerationDemand(kind: hasMetProduction ? .production : .any, latest: successor).refusal(of: generation)
+    }
+
+    /// Whether two endpoints have announced different ids, and the second is not refused.
+    func isRival(of endpoint: String, _ other: String) -> Bool {
+        guard let own = met[endpoint], let theirs = met[other] else { return false }
+        return own.id != theirs.id && refusal(at: other) == nil
+    }
+
     /// The endpoint cannot be reached, or was refused.
     mutating func failed(at endpoint: String) { if listed.contains(endpoint) { tried.insert(endpoint) } }
 
     /// - Parameter generation: nil for a release before 0.5.0, which marks no drill.
     mutating func accepted(_ generation: ClusterGeneration?, at endpoint: String) {
         failed(at: endpoint)
+        met[endpoint] = generation?.id == 0 ? nil : generation
         guard generation?.id != 0 else { return }
         if generation?.isDrill == true { usesDrill = true } else { hasMetProduction = true }
         guard let generation, !generation.superseded.isEmpty, latest.map(generation.supersedes) ?? true else { return }
@@ -49,6 +67,7 @@ package final class GenerationWatch: Sendable {
     private struct State {
         var seen: SeenGenerations
         var open: [(endpoint: String, generation: ClusterGeneration, outbox: Outbox)] = []
+        var onAllTried: (@Sendable () -> Void)?
     }
     private let state: Locked<State>
 
@@ -56,7 +75,22 @@ package final class GenerationWatch: Sendable {
         state = Locked(State(seen: SeenGenerations(listed: endpoints, isAdministrator: isAdministrator)))
     }
 
-    package func failed(at endpoint: String) { state.withLock { $0.seen.failed(at: endpoint) } }
+    package func failed(at endpoint: String) { update { $0.seen.failed(at: endpoint) } }
+
+    /// Calls `body` once, when every listed endpoint has announced its generation or has failed. The connections that this
+    /// rules out take no calls by then.
+    package func whenAllAreTried(_ body: @escaping @Sendable () -> Void) { update { $0.onAllTried = body } }
+
+    /// Why the node at this endpoint is superseded, or is a drill beside production; nil if it is not, or was never reached.
+    package func refusal(at endpoint: String) -> String? { state.withLock { $0.seen.refusal(at: endpoint) } }
+
+    /// The connected endpoints that have announced another generation than this one, and are not refused.
+    package func rivals(of endpoint: String) -> [String] {
+        state.withLock { state in
+            let connected = Set(state.open.filter(\.outbox.isOpen).map(\.endpoint))
+            return connected.filter { state.seen.isRival(of: endpoint, $0) }.sorted()
+        }
+    }
 
     func exchange(with endpoint: String, _ outbox: Outbox) -> GenerationExchange {
         let demand = state.withLock { $0.seen.demand(at: endpoint) }
@@ -71,16 +105,25 @@ package final class GenerationWatch: Sendable {
         }
     }
 
-    /// Closes the connections that the news rules out.
     private func accept(_ generation: ClusterGeneration?, at endpoint: String, _ outbox: Outbox) {
-        let left = state.withLock { state in
+        update { state in
             state.seen.accepted(generation, at: endpoint)
-            state.open.removeAll { !$0.outbox.isOpen }
             if let generation { state.open.append((endpoint, generation, outbox)) }
+        }
+    }
+
+    /// Makes a change, and closes the connections that it rules out.
+    private func update(_ change: (inout State) -> Void) {
+        var onAllTried: (@Sendable () -> Void)?
+        let left = state.withLock { state in
+            state.open.removeAll { !$0.outbox.isOpen }
+            change(&state)
+            if state.seen.hasTriedAll { onAllTried = state.onAllTried.take() }
             return state.open.compactMap { [seen = state.seen] endpoint, generation, outbox in
                 seen.demand(at: endpoint).refusal(of: generation).map { (outbox, $0) }
             }
         }
         for (outbox, reason) in left { outbox.post(.close(reason)) }
+        onAllTried?()
     }
 }
