@@ -8,7 +8,7 @@ package struct ServiceSimulation {
     private static var ofOperations: [any Episode.Type] {
         [
             PassingFaults.self, RollingRelease.self, RepeatedKills.self, RepeatedKills.self, LackOfMemory.self,
-            FillingDisks.self, OperatorsHold.self,
+            FillingDisks.self, OperatorsHold.self, HeldRelease.self,
             ChangedZone.self, JoinBehindBrokenLink.self, ReturningHost.self, DamagedDirectory.self,
         ]
     }
@@ -58,6 +58,7 @@ package struct ServiceSimulation {
         let ofMessages: [any Episode.Type] = [PassingFaults.self, RollingRelease.self, Restore.self, GroupOutage.self]
         let ofMistakes: [any Episode.Type] = [
             CommonBug.self, StateSplit.self, TrapDuringRepair.self, UnhandledMessages.self, FaultyMigration.self,
+            ReleaseSlip.self, ReleaseSlip.self,
         ]
         // A recovery is last, because its gaps stay reported, and would excuse later faults.
         let last: [any Episode.Type] = world.chance(60) ? [Recovery.self] : []
@@ -81,7 +82,11 @@ package struct ServiceSimulation {
     /// Begins the service on some of the hosts, and then adds the others.
     private func begin() throws {
         let beginsWithOldRules = world.chance(25)
-        for host in world.hosts { host.holdsVersion = beginsWithOldRules }
+        let isBornHeld = !beginsWithOldRules && world.chance(30)
+        for host in world.hosts {
+            host.holdsVersion = beginsWithOldRules || isBornHeld
+            if beginsWithOldRules { host.clusterVersion = .standbys }
+        }
         let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 7, 7]))
         for host in first {
             host.machine.strangers = Set(world.hosts.dropFirst(first.count).map(\.id))
@@ -94,7 +99,7 @@ package struct ServiceSimulation {
             host.start()
         }
         if beginsWithOldRules { try releaseClusterVersion() }
-        try world.wait("O2") {
+        try world.wait(isBornHeld ? "R2" : "O2") {
             let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .ofActors }
             return behind.map { "group \($0) does not reach the newest cluster version" }
         }
@@ -110,6 +115,7 @@ package struct ServiceSimulation {
         for host in world.hosts {
             try world.pass(milliseconds: world.pick([500, 3000]))
             host.holdsVersion = false
+            host.clusterVersion = .newest
             host.crash(losingPower: false)
         }
     }

@@ -11,6 +11,25 @@ struct ServiceSimulationTests {
         #expect(try ServiceSimulation(seed: 0).run([Restore.self]).acknowledged > 0)
     }
 
+    @Test(
+        "No forgotten version, forgotten requiredVersion or reverted message gets into the log of a host that lacks it")
+    func slips() throws {
+        struct AllSlips: Episode {
+            let world: ServiceWorld
+            func run() throws {
+                for feature in [Kiosk.Feature.coupon, .note, .coupon] {
+                    try ReleaseSlip(world: world).run(changing: feature)
+                }
+            }
+        }
+        #expect(try ServiceSimulation(seed: 0).run([AllSlips.self]).acknowledged > 0)
+    }
+
+    @Test("Effects are given up at every step of a rollout with a held version")
+    func heldRelease() throws {
+        #expect(try ServiceSimulation(seed: 0).run([HeldRelease.self]).acknowledged > 0)
+    }
+
     @Test("Batches that are split, repeated and cut by elections apply each message once")
     func batches() throws {
         // The episode counts these cases, and throws if it misses one.

@@ -1,13 +1,25 @@
 /// Gives one host after the other a new build, and perhaps a new version or a new machine.
 struct RollingRelease: Episode {
+    struct Plan {
+        let version: UInt32
+        /// Nil to draw it.
+        var holdsVersion: Bool?
+        /// Gives a stopped host the rest of the new build.
+        var change: (ServiceHost) -> Void = { _ in }
+        var afterStart: (ServiceHost) throws -> Void = { _ in }
+    }
+
     let world: ServiceWorld
 
     func run() throws { try run(to: world.hosts[0].version + (world.chance(80) ? 1 : 0)) }
 
+    func run(to version: UInt32) throws { try run(Plan(version: version)) }
+
     /// Invariant O2: A rolling release ends, and every group reaches its version.
-    func run(to version: UInt32) throws {
+    func run(_ plan: Plan) throws {
+        let version = plan.version
         let person = Operator(world: world)
-        let holdsVersion = version > world.hosts[0].version && world.chance(50)
+        let holdsVersion = version > world.hosts[0].version && plan.holdsVersion ?? world.chance(50)
         // Kubernetes and machine pools wait only for readiness.
         let asksBeforeStopping = world.chance(70)
         let replacesMachines = world.chance(30)
@@ -25,7 +37,9 @@ struct RollingRelease: Episode {
             host.build += 1
             host.version = version
             host.holdsVersion = holdsVersion
+            plan.change(host)
             host.start()
+            try plan.afterStart(host)
         }
         if holdsVersion {
             try world.pass(milliseconds: world.pick([0, 8000]))

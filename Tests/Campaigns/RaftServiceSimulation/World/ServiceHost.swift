@@ -24,7 +24,10 @@ final class ServiceHost: @unchecked Sendable {
     var zone: String
     var build = 0
     var version: UInt32 = 0
+    var features: Set<Kiosk.Feature> = []
     var holdsVersion = false
+    /// Lower than the newest to play an earlier release of the library.
+    var clusterVersion = ClusterVersion.newest
     /// It is not started before this time; for nil, not at all.
     var startsAt: Instant?
     var defect: Defect?
@@ -103,6 +106,7 @@ final class ServiceHost: @unchecked Sendable {
         settings.node.id = id
         settings.node.applicationVersion = version
         settings.node.raisesClusterVersion = !holdsVersion
+        settings.node.environment.supportedVersion = clusterVersion
         settings.system = platform.system
         settings.directory = "/data"
         settings.hosts = world.addresses.filter { !machine.strangers.contains($0.key) }
@@ -124,6 +128,10 @@ final class ServiceHost: @unchecked Sendable {
         guard let server = platform.server, !machine.isStopping else { return }
         host.onEffect(of: BankAccount.self) { [self] transfer, _, key, _ in
             try await announce(transfer, key: key, on: platform.tasks)
+        }
+        host.onEffect(of: Kiosk.self) { [self] order, _, _, _ in
+            world.releases.noteAttempt(of: order)
+            throw RaftError(.unavailable, "the supplier declines")
         }
         let connections = server.routers(over: HostMethods.relay)()
         let client = try ActorClient<SimulatedBank> { [teller = world.teller] in connections.makeRouter(for: teller) }

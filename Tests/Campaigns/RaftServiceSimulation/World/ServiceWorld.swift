@@ -34,6 +34,7 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     private(set) lazy var calls = CallNetwork(self)
     private lazy var silence = SilenceChecker(self)
     private(set) lazy var program = ProgramFaults(self)
+    private(set) lazy var releases = ReleaseChecker(self)
     private(set) lazy var placement = PlacementChecker(self)
     private(set) var checker = HostChecker()
     private(set) var faultCount = 0
@@ -43,6 +44,8 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
     private var tickCount = 0
 
     init(seed: UInt64, hostCounts: [UInt64], onLine: (@Sendable (String) -> Void)?) throws {
+        // This makes the catalog of messages while no host is running, so that it has those of all builds.
+        try SimulatedBank.validate()
         let scheduler = Scheduler(seed: seed)
         self.seed = seed
         self.scheduler = scheduler
