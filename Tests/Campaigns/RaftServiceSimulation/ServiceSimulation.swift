@@ -58,7 +58,7 @@ package struct ServiceSimulation {
         let ofMessages: [any Episode.Type] = [PassingFaults.self, RollingRelease.self, Restore.self, GroupOutage.self]
         let ofMistakes: [any Episode.Type] = [
             CommonBug.self, StateSplit.self, TrapDuringRepair.self, UnhandledMessages.self, FaultyMigration.self,
-            ReleaseSlip.self, ReleaseSlip.self,
+            ReleaseSlip.self, ReleaseSlip.self, UnstableEffects.self,
         ]
         // A recovery is last, because its gaps stay reported, and would excuse later faults.
         let last: [any Episode.Type] = world.chance(60) ? [Recovery.self] : []

@@ -30,6 +30,11 @@ struct ServiceSimulationTests {
         #expect(try ServiceSimulation(seed: 0).run([HeldRelease.self]).acknowledged > 0)
     }
 
+    @Test("A key keeps its value although replicas and builds request different effects")
+    func unstableEffects() throws {
+        #expect(try ServiceSimulation(seed: 0).run([UnstableEffects.self]).acknowledged > 0)
+    }
+
     @Test("Batches that are split, repeated and cut by elections apply each message once")
     func batches() throws {
         // The episode counts these cases, and throws if it misses one.

@@ -38,6 +38,7 @@ final class ProgramFaults {
     /// Whether effects wait for the outside world, and a query takes seconds. Both are correct.
     var isPartnerSlow = false
     var isNextQuerySlow = false
+    private(set) lazy var payrollPartner = PayrollPartner(world)
     /// The number that the prizes of each draw have.
     private var drawnNumbers: [UInt64: Int] = [:]
     private unowned let world: ServiceWorld

@@ -1,6 +1,6 @@
 /// The service of a ``ServiceSimulation``.
 enum SimulatedBank: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [BankAccount.self, Raffle.self, Kiosk.self]
+    static let actors: [any ReplicatedActor.Type] = [BankAccount.self, Raffle.self, Kiosk.self, Payroll.self]
     static let groupCount = 4
     /// Above all that a run reaches. Each host has its own.
     static let version: UInt32 = 100

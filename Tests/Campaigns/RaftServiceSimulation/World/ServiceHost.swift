@@ -133,6 +133,9 @@ final class ServiceHost: @unchecked Sendable {
             world.releases.noteAttempt(of: order)
             throw RaftError(.unavailable, "the supplier declines")
         }
+        host.onEffect(of: Payroll.self) { [self] effect, _, key, _ in
+            try await world.program.payrollPartner.perform(effect, key: key, on: platform.tasks)
+        }
         let connections = server.routers(over: HostMethods.relay)()
         let client = try ActorClient<SimulatedBank> { [teller = world.teller] in connections.makeRouter(for: teller) }
         gateway = client
