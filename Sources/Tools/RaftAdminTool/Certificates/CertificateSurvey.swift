@@ -27,8 +27,10 @@ struct CertificateSurvey {
 extension CertificateSurvey {
     /// - Throws: if nobody answers.
     static func gather(_ client: AdminClient, _ context: ClusterContext) async throws -> CertificateSurvey {
-        if let table = try await StopCheck.groups(client, context) { return CertificateSurvey(table) }
-        return CertificateSurvey(try await Status.gather(client, context))
+        if let table = try await StopCheck.groups(client, context, allowsConflict: true) {
+            return CertificateSurvey(table)
+        }
+        return CertificateSurvey(try await Status.gather(client, context, allowsConflict: true))
     }
 
     private init(_ table: GroupTable) {

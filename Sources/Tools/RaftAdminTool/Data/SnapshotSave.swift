@@ -143,21 +143,13 @@ struct SnapshotSave: AsyncParsableCommand {
     private static func leader(_ client: some ClusterAdministration, _ context: ClusterContext) async throws -> String {
         let status = try await Status.gather(client, context)
         guard let leader = status.nodes.first(where: { $0.id == status.leader && $0.status?.role == "leader" }) else {
+            let ignored = status.nodes.filter { $0.outsider != nil }.compactMap(\.problem).map { "\($0); " }.joined()
             throw RaftClientError(
                 .unavailable,
-                "\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); raise --timeout, or save the state of one node with --endpoint"
+                "\(ignored)\(status.leader.map { "node \($0) leads, but does not answer this client" } ?? "there is no leader"); raise --timeout, or save the state of one node with --endpoint"
             )
         }
-        func isDrill(_ node: ClusterStatus.Node) -> Bool? {
-            node.status?.safeguards?.generation.map(Succession.isDrill)
-        }
-        if isDrill(leader) == true, let other = status.nodes.first(where: { isDrill($0) == false }) {
-            throw Failure(
-                .refused,
-                "nothing was saved: \(leader.address) is a drill, and \(other.address) is not. Give the drill another address, or choose a node with --endpoint"
-            )
-        }
-        return leader.address
+        return leader.answeredAt ?? leader.address
     }
 
     private static func revocations(of node: String, _ client: AdminClient) async throws -> BackupRevocations {

@@ -71,7 +71,7 @@ struct GroupListCommand: AsyncParsableCommand {
     func run() async throws {
         let table = try await options.withAdmin { client, context in
             client.warnOfExpiry()
-            return try await GroupTable(client, context)
+            return try await GroupTable(client, context, allowsConflict: true)
         }
         let count = limit.map { Int($0) } ?? (options.output == .table ? GroupTable.usualLimit : 0)
         switch options.output {

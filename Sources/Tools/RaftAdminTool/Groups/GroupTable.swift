@@ -12,8 +12,24 @@ struct GroupTable {
     let hosts: [Answer]
     /// Those without a leader first, and then those with another problem.
     let rows: [Row]
+    /// The answers of the hosts of other generations. They are shown, but otherwise these hosts count as silent.
+    private let outsiders: [String: GroupList]
+    private let conflict: String?
 
-    init(_ hosts: [Answer]) {
+    init(_ answers: [Answer], choice: GenerationChoice = GenerationChoice()) {
+        var outsiders: [String: GroupList] = [:]
+        var seen: Set<[UInt64]> = []
+        var hosts: [Answer] = []
+        for (endpoint, result) in answers {
+            // A host may answer at two addresses, and another generation may use its id.
+            if let list = try? result.get() {
+                guard seen.insert([list.host.rawValue, list.safeguards?.generation ?? 0]).inserted else { continue }
+                if choice.outsiders[endpoint] != nil { outsiders[endpoint] = list }
+            }
+            hosts.append((endpoint, choice.screening(result, of: endpoint)))
+        }
+        self.outsiders = outsiders
+        conflict = choice.conflict
         self.hosts = hosts.sorted { Self.order($0) < Self.order($1) }
         var replicas: [String: [(host: NodeID, replica: GroupList.Replica)]] = [:]
         let lists = self.hosts.compactMap { try? $0.result.get() }
@@ -85,9 +101,28 @@ struct GroupTable {
 
     // MARK: Asking
 
-    /// Asks the endpoints, and then the hosts that they know.
-    init(_ client: some ClusterAdministration, _ context: ClusterContext, onlyHosts: Bool = false) async throws {
-        self.init(try await client.retrying { try await Self.answers(client, context, onlyHosts: onlyHosts) })
+    /// Asks the endpoints, and then the hosts that they know. The table is about one generation: see `GenerationChoice`.
+    ///
+    /// - Parameter allowsConflict: whether two unrelated generations with leaders are no error.
+    init(
+        _ client: some ClusterAdministration, _ context: ClusterContext, onlyHosts: Bool = false,
+        allowsConflict: Bool = false
+    ) async throws {
+        var answers = try await client.retrying { try await Self.answers(client, context, onlyHosts: onlyHosts) }
+        if onlyHosts, Self.haveSeveralGenerations(answers) {
+            // Only the groups show who leads.
+            answers = try await client.retrying { try await Self.answers(client, context, onlyHosts: false) }
+        }
+        let choice = GenerationChoice(
+            answers.compactMap { endpoint, result in
+                (try? result.get())?.answer(at: endpoint, refusal: client.admin.router.generationRefusal(at: endpoint))
+            })
+        if let conflict = choice.conflict, !allowsConflict { throw Failure(.refused, conflict) }
+        self.init(answers, choice: choice)
+    }
+
+    private static func haveSeveralGenerations(_ answers: [Answer]) -> Bool {
+        Set(answers.compactMap { try? $0.result.get().safeguards?.generation }).count > 1
     }
 
     private static func answers(_ client: some ClusterAdministration, _ context: ClusterContext, onlyHosts: Bool)
@@ -100,9 +135,8 @@ struct GroupTable {
             let known = answers.flatMap { (try? $0.result.get().addresses) ?? [] }
             next = Set(known).subtracting(answers.map(\.endpoint)).sorted()
         }
-        var seen: Set<NodeID> = []
-        answers.removeAll { (try? $0.result.get().host).map { !seen.insert($0).inserted } ?? false }
-        guard !seen.isEmpty else { throw Self.failure(answers.compactMap(\.result.failure)) }
+        let errors = answers.compactMap(\.result.failure)
+        guard errors.count < answers.count else { throw Self.failure(errors) }
         return answers
     }
 
@@ -130,6 +164,22 @@ struct GroupTable {
     static func find(_ host: NodeID?, _ client: some ClusterAdministration, _ context: ClusterContext) async throws
         -> String
     {
+        let (found, router) = (try await findFirst(host, client, context), client.admin.router)
+        if router.generationRefusal(at: found.endpoint) == nil {
+            let others = await ask(client, router.rivals(of: found.endpoint), onlyHosts: true)
+            if !haveSeveralGenerations([found] + others) { return found.endpoint }
+        }
+        // The whole table waits for silent hosts, so it is made only if there is a generation to choose.
+        let table = try await GroupTable(client, context)
+        if let id = host ?? table.lists.first?.host, let endpoint = table.endpoint(of: id) { return endpoint }
+        throw Failure(
+            .unavailable,
+            "the host at \(found.endpoint) is of another generation than the others; see `raft group list`")
+    }
+
+    private static func findFirst(_ host: NodeID?, _ client: some ClusterAdministration, _ context: ClusterContext)
+        async throws -> Answer
+    {
         try await withThrowingTaskGroup(of: Answer.self) { group in
             defer { group.cancelAll() }
             var (asked, found, errors): (Set<String>, [NodeID], [RaftClientError]) = ([], [], [])
@@ -143,7 +193,7 @@ struct GroupTable {
                 switch answer.result {
                 case .failure(let error): errors.append(error)
                 case .success(let list):
-                    if list.host == host ?? list.host { return answer.endpoint }
+                    if list.host == host ?? list.host { return answer }
                     found.append(list.host)
                     add(list.addresses)
                 }
@@ -186,7 +236,10 @@ struct GroupTable {
         for (endpoint, result) in hosts {
             switch result {
             case .failure(let error):
-                let cells = ["?", endpoint] + (showsZones ? ["?"] : []) + ["?", "?"]
+                let cells =
+                    [outsiders[endpoint].map { "\($0.host)" } ?? "?", endpoint] + (showsZones ? ["?"] : []) + [
+                        "?", "?",
+                    ]
                 table.add(cells.map { .init($0) } + [.init(error.message, .red)])
             case .success(let list):
                 var cells = ["\(list.host)", endpoint]
@@ -229,7 +282,9 @@ struct GroupTable {
         return parts.filter { !$0.isEmpty }.joined(separator: "\n") + "\n"
     }
 
-    private var safeguards: SafeguardView { SafeguardView(members: lists.map { ($0.host, $0.safeguards) }) }
+    private var safeguards: SafeguardView {
+        SafeguardView(members: (lists + hosts.compactMap { outsiders[$0.endpoint] }).map { ($0.host, $0.safeguards) })
+    }
 
     private var trustNotes: String {
         let problems = lists.compactMap { list in
@@ -237,7 +292,7 @@ struct GroupTable {
         }
         // Hosts that were never restored have none.
         let generation = lists.contains { $0.safeguards?.generation ?? 0 != 0 } ? safeguards.generationLine : nil
-        return (problems + safeguards.notes + [generation].compactMap(\.self)).map { $0 + "\n" }.joined()
+        return (problems + safeguards.notes + [conflict, generation].compactMap(\.self)).map { $0 + "\n" }.joined()
     }
 
     private var backupNotes: String {
@@ -254,7 +309,7 @@ struct GroupTable {
 
     func fields(limit: Int) -> [JSON.Field] {
         let hosts = hosts.map { endpoint, result in
-            let list = try? result.get()
+            let list = (try? result.get()) ?? outsiders[endpoint]
             return JSON.object([
                 .init("id", .number(list?.host.rawValue)), .init("address", .string(endpoint)),
                 .init("groups", .number(list.map { UInt64($0.replicas.count) })),
@@ -292,4 +347,10 @@ struct GroupTable {
 
 extension GroupList {
     fileprivate var leaderCount: Int { replicas.count { $0.role == "leader" } }
+
+    fileprivate func answer(at endpoint: String, refusal: String?) -> GenerationChoice.Answer {
+        // An empty host has generation 0 until it has met the others.
+        let generation = replicas.isEmpty && safeguards?.generation == 0 ? nil : safeguards?.generation
+        return .init(endpoint: endpoint, generation: generation, hasLeader: leaderCount > 0, refusal: refusal)
+    }
 }

@@ -25,8 +25,11 @@ enum StopCheck {
 
     /// Nil for single nodes.
     @inline(never)  // Swift 6.3 crashes when it optimizes this together with its caller.
-    static func groups(_ client: AdminClient, _ context: ClusterContext) async throws -> GroupTable? {
-        do { return try await GroupTable(client, context) } catch let error as RaftClientError
+    static func groups(_ client: AdminClient, _ context: ClusterContext, allowsConflict: Bool = false) async throws
+        -> GroupTable?
+    {
+        do { return try await GroupTable(client, context, allowsConflict: allowsConflict) } catch let error
+            as RaftClientError
             where error.code == .refused
         { return nil }
     }

@@ -12,6 +12,8 @@ package struct ClusterStatus: Hashable {
         var isWitness = false
         /// The endpoint at which it answered; nil if it did not.
         var answeredAt: String?
+        /// The answer of a node of another generation. It is shown, but otherwise the node counts as silent.
+        var outsider: MemberStatus?
 
         var role: String {
             guard let status else { return "unreachable" }
@@ -26,6 +28,8 @@ package struct ClusterStatus: Hashable {
     /// The highest term that any node has seen.
     package var term: UInt64
     package var nodes: [Node]
+    /// See ``GenerationChoice/conflict``.
+    var conflict: String?
     /// How many more voters may fail before writes stop, as reported by the leader; nil without a leader.
     package var failureTolerance: Int? { leading?.failureTolerance }
 
@@ -46,8 +50,13 @@ package struct ClusterStatus: Hashable {
     }
 
     /// - Parameter answers: one for each endpoint that was asked.
-    init(cluster: String, answers: [(endpoint: String, result: Result<MemberStatus, RaftClientError>)]) {
+    init(
+        cluster: String, answers all: [(endpoint: String, result: Result<MemberStatus, RaftClientError>)],
+        choice: GenerationChoice = GenerationChoice()
+    ) {
         self.cluster = cluster
+        conflict = choice.conflict
+        let answers = all.map { (endpoint: $0.endpoint, result: choice.screening($0.result, of: $0.endpoint)) }
         let statuses = answers.compactMap { try? $0.result.get() }
         term = statuses.map(\.term.rawValue).max() ?? 0
         // A term has at most one leader. An older leader that has not seen the newer term yet does not count.
@@ -55,14 +64,16 @@ package struct ClusterStatus: Hashable {
         // Take the members from the node that is most up to date.
         let members = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }?.members ?? []
         leader = Self.heardLeader(statuses, members) ?? leader
-        nodes = answers.map { answer in
+        nodes = zip(answers, all).map { answer, original in
             switch answer.result {
             case .success(let status):
                 let address = members.first { $0.id == status.id }?.address ?? answer.endpoint
                 return Node(id: status.id.rawValue, address: address, status: status, answeredAt: answer.endpoint)
             case .failure(let error):
                 let id = members.first { $0.address == answer.endpoint }?.id.rawValue
-                return Node(id: id, address: answer.endpoint, status: nil, problem: error.message)
+                return Node(
+                    id: id, address: answer.endpoint, status: nil, problem: error.message,
+                    outsider: try? original.result.get())
             }
         }
         for member in members where !nodes.contains(where: { $0.id == member.id.rawValue }) {
@@ -75,6 +86,16 @@ package struct ClusterStatus: Hashable {
             (nodes[at].zone, nodes[at].isWitness) = (member.zone, member.isWitness)
         }
         nodes.sort { ($0.id ?? .max, $0.address) < ($1.id ?? .max, $1.address) }
+    }
+
+    /// The nodes as they have answered, with those of other generations.
+    private var shownNodes: [Node] {
+        let shown = nodes.map { node in
+            guard let status = node.outsider else { return node }
+            return Node(
+                id: status.id.rawValue, address: node.address, status: status, problem: node.problem, zone: node.zone)
+        }
+        return shown.sorted { ($0.id ?? .max, $0.address) < ($1.id ?? .max, $1.address) }
     }
 
     /// The leader that has not answered, but that enough voters of the newest term hear to make a majority with it.
@@ -107,7 +128,9 @@ package struct ClusterStatus: Hashable {
         return "the programs differ: \(parts.joined(separator: "; "))"
     }
 
-    var safeguards: SafeguardView { SafeguardView(members: nodes.compactMap(\.status).map { ($0.id, $0.safeguards) }) }
+    var safeguards: SafeguardView {
+        SafeguardView(members: shownNodes.compactMap(\.status).map { ($0.id, $0.safeguards) })
+    }
 
     /// The members that raise the versions only on request.
     var holders: [NodeID] { nodes.compactMap(\.status).filter(\.holdsVersion).map(\.id) }
@@ -124,12 +147,18 @@ package struct ClusterStatus: Hashable {
         _ answers: [(endpoint: String, result: Result<MemberStatus, RaftClientError>)]
     ) -> [String] {
         let statuses = answers.compactMap { try? $0.result.get() }
-        let answered = Set(statuses.map(\.id))
         let asked = Set(answers.map(\.endpoint))
         var addresses: [String] = []
-        for member in statuses.flatMap(\.members)
-        where !answered.contains(member.id) && !asked.contains(member.address) && !addresses.contains(member.address) {
-            addresses.append(member.address)
+        for status in statuses {
+            // Another generation may use the same ids.
+            let own = status.safeguards?.generation
+            let answered = statuses.filter { own == nil || $0.safeguards?.generation ?? own == own }.map(\.id)
+            for member in status.members
+            where !answered.contains(member.id) && !asked.contains(member.address)
+                && !addresses.contains(member.address)
+            {
+                addresses.append(member.address)
+            }
         }
         return addresses
     }
@@ -141,7 +170,7 @@ package struct ClusterStatus: Hashable {
             .init("cluster", .string(cluster)), .init("leader", .number(leader)), .init("term", .number(term)),
             .init("mayFail", .number(mayFail)),
             .init("differing", .array(differing.map { .number($0) })),
-            .init("nodes", .array(nodes.map(Self.json(of:)))),
+            .init("nodes", .array(shownNodes.map(Self.json(of:)))),
             .init("differences", .array(safeguards.notes.map { .string($0) })),
             .init("repairs", .array(repairs.map { .string($0) })),
             .init("space", space?.json ?? .null),
@@ -187,7 +216,7 @@ package struct ClusterStatus: Hashable {
         let hasZones = nodes.contains { $0.zone != nil }
         var table = Table(
             ["NODE", "ADDRESS", "ROLE"] + (hasZones ? ["ZONE"] : []) + ["TERM", "LAST", "COMMIT", "APPLIED", "CERT"])
-        for node in nodes {
+        for node in shownNodes {
             let id = node.id.map(String.init) ?? "?"
             let zone: [Table.Cell] = hasZones ? [.init(node.zone ?? "-")] : []
             guard let status = node.status else {
@@ -262,7 +291,7 @@ package struct ClusterStatus: Hashable {
 
     /// Further lines below the table.
     var notes: [String] {
-        var notes = leaderNote.map { [$0] } ?? []
+        var notes = [conflict, leaderNote].compactMap(\.self)
         if let leading, let count = leading.failureTolerance {
             let isFull = count < 0 && nodes.contains { $0.status?.logShortage != nil }
             notes.append(
@@ -285,7 +314,7 @@ package struct ClusterStatus: Hashable {
         if let backupNote { notes.append(backupNote) }
         notes += space?.notes ?? []
         notes += permissions?.notes ?? []
-        for node in nodes {
+        for node in shownNodes {
             let name = node.id.map { "node \($0)" } ?? node.address
             // The client's message already begins with the address.
             if let problem = node.problem {

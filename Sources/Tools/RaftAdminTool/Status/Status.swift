@@ -36,17 +36,19 @@ package struct Status: AsyncParsableCommand {
         var status: ClusterStatus
         do {
             // Hosts refuse this question. A silent one must not use up the time for asking the others theirs.
-            status = try await client.retrying { try await gatherOnce(client, context, endsAtRefusal: mayBeHosts) }
+            status = try await client.retrying {
+                try await gatherOnce(client, context, endsAtRefusal: mayBeHosts, allowsConflict: true)
+            }
         } catch let error as RaftClientError where error.code == .refused && mayBeHosts {
-            if let table = try await StopCheck.groups(client, context) {
+            if let table = try await StopCheck.groups(client, context, allowsConflict: true) {
                 return .hosts(table, cluster: context.cluster)
             }
-            status = try await gather(client, context)
+            status = try await gather(client, context, allowsConflict: true)
         }
         if let count = status.failureTolerance, count < 0, client.hasTime(.seconds(2)) {
             // A leader that has just been elected has not heard from its followers yet: look again.
             try await Task.sleep(for: .milliseconds(500))
-            status = try await gather(client, context)
+            status = try await gather(client, context, allowsConflict: true)
         }
         return .nodes(status, warnings: await AddressCheck.warnings(status, client))
     }
@@ -79,19 +81,24 @@ package struct Status: AsyncParsableCommand {
         for warning in warnings { Console.error(warning) }
     }
 
-    /// Asks all endpoints concurrently, then the members that their answers name and that were not asked.
+    /// Asks all endpoints concurrently, then the members that their answers name and that were not asked. The result is
+    /// about one generation: see `GenerationChoice`.
     ///
+    /// - Parameter allowsConflict: whether two unrelated leaders are no error, for commands that only show them.
     /// - Throws: when no node answers within the client's budget.
     package static func gather(
-        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil
+        _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil,
+        allowsConflict: Bool = false
     ) async throws -> ClusterStatus {
-        try await client.retrying { try await gatherOnce(client, context, timeout: timeout) }
+        try await client.retrying {
+            try await gatherOnce(client, context, timeout: timeout, allowsConflict: allowsConflict)
+        }
     }
 
     /// - Parameter endsAtRefusal: whether to throw the first refusal of an endpoint, without waiting for the others.
     package static func gatherOnce(
         _ client: some ClusterAdministration, _ context: ClusterContext, timeout: Duration? = nil,
-        endsAtRefusal: Bool = false
+        endsAtRefusal: Bool = false, allowsConflict: Bool = false
     ) async throws -> ClusterStatus {
         var answers = await ask(client, context.endpoints, timeout: timeout, endsAtRefusal: endsAtRefusal)
         let refusal = answers.compactMap(\.result.failure).first { $0.code == .refused }
@@ -105,22 +112,26 @@ package struct Status: AsyncParsableCommand {
             if let refusal = errors.first(where: { $0.code == .refused }) { throw refusal }
             throw RaftClientError(ofAll: errors)
         }
-        answers = withoutBystanders(answers)
-        let status = ClusterStatus(cluster: context.cluster, answers: answers)
-        guard status.leading == nil, answers.contains(where: { (try? $0.result.get())?.leader != nil }) else {
-            return status
+        func assemble(_ answers: [Answer]) throws(Failure) -> ClusterStatus {
+            let choice = GenerationChoice(
+                answers.compactMap { endpoint, result in
+                    let refusal = client.admin.router.generationRefusal(at: endpoint)
+                    return (try? result.get()).map { GenerationChoice.Answer(endpoint: endpoint, $0, refusal: refusal) }
+                })
+            if let conflict = choice.conflict, !allowsConflict { throw Failure(.refused, conflict) }
+            return ClusterStatus(cluster: context.cluster, answers: withoutBystanders(answers, choice), choice: choice)
         }
+        let status = try assemble(answers)
+        guard status.leading == nil, status.nodes.contains(where: { $0.status?.leader != nil }) else { return status }
         // While this client waited for the leader, its followers may have given it up.
         let again = await ask(client, status.nodes.compactMap(\.answeredAt), timeout: timeout)
             .filter { $0.result.failure == nil }
-        return ClusterStatus(
-            cluster: context.cluster, answers: answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old }
-        )
+        return try assemble(answers.map { old in again.first { $0.endpoint == old.endpoint } ?? old })
     }
 
     /// For one group of many, leaves out the hosts that are not its members.
-    private static func withoutBystanders(_ answers: [Answer]) -> [Answer] {
-        let current = newest(of: answers.compactMap { try? $0.result.get() })
+    private static func withoutBystanders(_ answers: [Answer], _ choice: GenerationChoice) -> [Answer] {
+        let current = newest(of: answers.compactMap { try? choice.screening($0.result, of: $0.endpoint).get() })
         guard let current, current.cluster.contains("/"), !current.members.isEmpty else { return answers }
         return answers.filter { endpoint, result in
             current.members.contains { $0.address == endpoint || $0.id == (try? result.get().id) }

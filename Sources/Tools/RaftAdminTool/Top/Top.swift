@@ -46,7 +46,7 @@ struct Top: AsyncParsableCommand {
         try await options.withAdmin(saysWaiting: false) { client, context in
             // Errors are printed as usual until the first answers arrive.
             let first = try await client.retrying(for: self.options.timeout.duration) {
-                try await Status.gather(client, context)
+                try await Status.gather(client, context, allowsConflict: true)
             }
             let screen = TopScreen(TopView(first, order: sort))
             try TerminalMode.begin()
@@ -55,7 +55,7 @@ struct Top: AsyncParsableCommand {
             while true {
                 try await Task.sleep(for: interval.duration)
                 do {
-                    let status = try await Status.gather(client, context)
+                    let status = try await Status.gather(client, context, allowsConflict: true)
                     screen.update { $0.update(status) }
                 } catch let error as RaftClientError {
                     screen.update { $0.failure = error.message }
@@ -67,10 +67,10 @@ struct Top: AsyncParsableCommand {
     private func printOnce() async throws {
         let view = try await options.withAdmin(saysWaiting: false) { client, context in
             let first = try await client.retrying(for: options.timeout.duration) {
-                try await Status.gather(client, context)
+                try await Status.gather(client, context, allowsConflict: true)
             }
             try await Task.sleep(for: interval.duration)
-            return TopView(try await Status.gather(client, context), since: first, order: sort)
+            return TopView(try await Status.gather(client, context, allowsConflict: true), since: first, order: sort)
         }
         switch options.output {
         case .table:
