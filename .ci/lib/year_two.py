@@ -223,8 +223,8 @@ class Operator:
     def restore(self, site, members, flags):
         """Returns the generation id."""
         site.receive("backup")
-        return generation(site.sh(manual("operations/backup", "Restore a backup", 0, {
-            "1=10.0.0.1:7001,2=10.0.0.2:7001,3=10.0.0.3:7001": members, "--supersede": flags})))
+        return generation(site.sh(manual("operations/disaster", "From a backup", 0, {
+            "1=10.0.0.1:7001": members, "--supersede": flags})))
 
     def practice(self):
         step("run drills on a clone of machine 1")
@@ -246,7 +246,7 @@ class Operator:
             self.check()
 
         if not self.is_for_actors:
-            clone.sh(manual("operations/repair", "Recover after losing a majority", 0, {"--into": f"--drill --address {address(9)} --into"}), input="prod\n")
+            clone.sh(manual("operations/disaster", "From a survivor", 0, {"--into": f"--drill --address {address(9)} --into"}), input="prod\n")
             look("recovered")
         self.restore(clone, f"1={address(9)}", "--drill")
         look("restored")
@@ -262,7 +262,7 @@ class Operator:
             return ids.pop()
 
         step("restore on the same machines")
-        for site in self.sites.values(): site.sh(quoted("operations/backup", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
+        for site in self.sites.values(): site.sh(quoted("operations/disaster", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
         self.check_backups()
         self.keeps_all, self.total = False, self.saved
         self.generation = restore(self.sites.values(), "--supersede")
