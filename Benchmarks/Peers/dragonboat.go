@@ -81,7 +81,7 @@ func main() {
 		sessions = append(sessions, nodes[leader(shard)].GetNoOPSession(shard))
 	}
 	spreadLeaders(nodes, sessions)
-	measure(func(client int) error {
+	result, _ := measure(func(client int) error {
 		command := make([]byte, *valueSize)
 		session := sessions[client%*groups]
 		timeout, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -94,6 +94,7 @@ func main() {
 			time.Sleep(time.Millisecond)
 		}
 	})
+	result.print()
 }
 
 // addresses returns an address for each node, with ports that were free just now.

@@ -52,10 +52,12 @@ func main() {
 	}
 	leader := leader(nodes)
 	if *votes {
-		measure(voter(leader))
+		result, _ := measure(voter(leader))
+		result.print()
 		return
 	}
-	measure(func(_ int) error { return leader.Apply(make([]byte, *valueSize), time.Minute).Error() })
+	result, _ := measure(func(_ int) error { return leader.Apply(make([]byte, *valueSize), time.Minute).Error() })
+	result.print()
 }
 
 func name(id int) raft.ServerID { return raft.ServerID(fmt.Sprint(id)) }

@@ -1,8 +1,7 @@
 // What all programs in this folder share: the options, the certificates, and the callers.
 //
 // Each program but nats.go runs three nodes of a Raft library in one process, writes to them, and ends with a line
-// of JSON, such as {"commandsPerSecond":1234.5,"count":3704}. `raft-benchmark cluster` and `raft-benchmark durable` run
-// it with --peer NAME=PATH.
+// of JSON; see report. `raft-benchmark cluster` and `raft-benchmark durable` run it with --peer NAME=PATH.
 package main
 
 import (
@@ -18,8 +17,10 @@ import (
 	"math/big"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -42,13 +43,49 @@ func parseOptions() {
 	}
 }
 
-// measure prints the rate of all clients. A warm-up of a tenth of the time comes first, and ends with the line
-// "measuring". Benchmarks/measure counts system calls between the two lines.
-func measure(write func(client int) error) {
-	drive(*clients, *seconds/10, write)
+// report is the last line of the output. It leaves out the warm-up. Its costs add up the three nodes and the callers.
+type report struct {
+	CommandsPerSecond float64 `json:"commandsPerSecond"`
+	Count             int     `json:"count"`
+	// User and system time per write.
+	CPUMicroseconds float64 `json:"cpuMicroseconds"`
+	// Objects allocated on Go's heap per write.
+	Allocations float64 `json:"allocations"`
+}
+
+func (r report) print() { check(json.NewEncoder(os.Stdout).Encode(r)) }
+
+// measure runs all clients. A warm-up of a tenth of the time comes first, and ends with the line "measuring".
+// Benchmarks/measure counts system calls between that line and the report.
+func measure(write func(client int) error) (result report, warmUpCount int) {
+	warmUp, _ := drive(*clients, *seconds/10, write)
 	fmt.Println("measuring")
+	allocationsBefore := allocationCount()
+	timeBefore := ownProcessorTime()
 	count, rate := drive(*clients, *seconds, write)
-	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{"commandsPerSecond": rate, "count": count}))
+	if count == 0 {
+		check(fmt.Errorf("no write was made with --clients %d and --seconds %g; raise them", *clients, *seconds))
+	}
+	return report{
+		CommandsPerSecond: rate,
+		Count:             int(count),
+		CPUMicroseconds:   float64((ownProcessorTime() - timeBefore).Microseconds()) / count,
+		Allocations:       float64(allocationCount()-allocationsBefore) / count,
+	}, int(warmUp)
+}
+
+// ownProcessorTime returns the user and system time of this process so far.
+func ownProcessorTime() time.Duration {
+	var usage syscall.Rusage
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// allocationCount returns the number of objects that this process has allocated so far.
+func allocationCount() uint64 {
+	var statistics runtime.MemStats
+	runtime.ReadMemStats(&statistics)
+	return statistics.Mallocs
 }
 
 // drive calls write from several clients at once. They are numbered from 0. Each makes its next call when it gets its
