@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"time"
 	_ "unsafe" // for go:linkname
 
@@ -27,7 +28,12 @@ var (
 	groups = flag.Int("groups", 1, "the number of Raft groups; client i writes to group i % groups")
 	tan    = flag.Bool("tan", false, "store the logs in multiplexed Tan instead of Pebble")
 	logs   = flag.Uint64("logs", 1, "the number of logs on each node: 1, 2, 4, 8, or 16 (dragonboat's default)")
+
+	usesSessions = flag.Bool("sessions", false, "give each caller a session, so that a repeated write is applied once")
 )
+
+// A shard evicts its least recently used session beyond this number. dragonboat does not export it.
+const maximumSessionsPerShard = 4096
 
 func main() {
 	parseOptions()
@@ -39,6 +45,9 @@ func main() {
 	}
 	if *logs == 0 || 16%*logs != 0 {
 		check(fmt.Errorf("--logs %d: 1, 2, 4, 8 or 16", *logs))
+	}
+	if *usesSessions && *clients > maximumSessionsPerShard**groups {
+		check(fmt.Errorf("--clients %d: at most %d for each group with --sessions", *clients, maximumSessionsPerShard))
 	}
 	for _, name := range []string{
 		"config", "dragonboat", "grpc", "logdb", "pebblekv", "raft", "rsm", "settings", "tan", "transport",
@@ -71,30 +80,84 @@ func main() {
 		check(err)
 		nodes[id] = node
 	}
-	var sessions []*client.Session
-	for shard := stride; len(sessions) < *groups; shard += stride {
+	var shards []uint64
+	for shard := stride; len(shards) < *groups; shard += stride {
 		for id, node := range nodes {
 			check(node.StartReplica(members, false, newMachine, config.Config{
 				ReplicaID: id, ShardID: shard, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
 			}))
 		}
-		sessions = append(sessions, nodes[leader(shard)].GetNoOPSession(shard))
+		shards = append(shards, shard)
 	}
-	spreadLeaders(nodes, sessions)
-	result, _ := measure(func(client int) error {
-		command := make([]byte, *valueSize)
-		session := sessions[client%*groups]
-		timeout, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		for {
+	spreadLeaders(nodes, shards)
+
+	sessions := openSessions(nodes, shards)
+	propose := func(caller int, command []byte) error {
+		session := sessions[caller]
+		err := retry(func(timeout context.Context) error {
 			_, err := nodes[leader(session.ShardID)].SyncPropose(timeout, session, command)
-			if !errors.Is(err, dragonboat.ErrSystemBusy) && !errors.Is(err, dragonboat.ErrShardNotReady) {
-				return err
-			}
-			time.Sleep(time.Millisecond)
+			return err
+		})
+		if err == nil && *usesSessions {
+			session.ProposalCompleted()
 		}
-	})
+		return err
+	}
+	if *votes {
+		measureVotes(propose, func() int { return readTotal(nodes, shards) })
+		return
+	}
+	result, _ := measure(func(caller int) error { return propose(caller, make([]byte, *valueSize)) })
 	result.print()
+}
+
+// retry repeats a request for up to a minute while dragonboat refuses it. A refused request has no effect.
+func retry(request func(timeout context.Context) error) error {
+	timeout, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for {
+		err := request(timeout)
+		if !errors.Is(err, dragonboat.ErrSystemBusy) && !errors.Is(err, dragonboat.ErrShardNotReady) {
+			return err
+		}
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// openSessions returns a session for each caller. Without --sessions they are "no-op" sessions, which only name a shard.
+func openSessions(nodes map[uint64]*dragonboat.NodeHost, shards []uint64) []*client.Session {
+	sessions := make([]*client.Session, *clients)
+	var group sync.WaitGroup
+	for caller := range sessions {
+		shard := shards[caller%len(shards)]
+		node := nodes[leader(shard)]
+		if !*usesSessions {
+			sessions[caller] = node.GetNoOPSession(shard)
+			continue
+		}
+		group.Go(func() {
+			check(retry(func(timeout context.Context) (err error) {
+				sessions[caller], err = node.SyncGetSession(timeout, shard)
+				return err
+			}))
+		})
+	}
+	group.Wait()
+	return sessions
+}
+
+// readTotal returns the number of votes in all shards.
+func readTotal(nodes map[uint64]*dragonboat.NodeHost, shards []uint64) (sum int) {
+	for _, shard := range shards {
+		check(retry(func(timeout context.Context) error {
+			total, err := nodes[leader(shard)].SyncRead(timeout, shard, nil)
+			if err == nil {
+				sum += total.(int)
+			}
+			return err
+		}))
+	}
+	return sum
 }
 
 // addresses returns an address for each node, with ports that were free just now.
@@ -113,11 +176,10 @@ func addresses() map[uint64]string {
 func leader(shard uint64) uint64 { return shard%3 + 1 }
 
 // spreadLeaders waits until every shard is led by leader(shard). It repeats transfers, because they can fail silently.
-func spreadLeaders(nodes map[uint64]*dragonboat.NodeHost, sessions []*client.Session) {
+func spreadLeaders(nodes map[uint64]*dragonboat.NodeHost, shards []uint64) {
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		ready := 0
-		for _, session := range sessions {
-			shard := session.ShardID
+		for _, shard := range shards {
 			id, _, found, err := nodes[leader(shard)].GetLeaderID(shard)
 			check(err)
 			if found && id == leader(shard) {
@@ -126,7 +188,7 @@ func spreadLeaders(nodes map[uint64]*dragonboat.NodeHost, sessions []*client.Ses
 				_ = nodes[id].RequestLeaderTransfer(shard, leader(shard))
 			}
 		}
-		if ready == len(sessions) {
+		if ready == len(shards) {
 			return
 		}
 	}
@@ -149,10 +211,15 @@ func createMultiplexedTan(
 	struct{}, config.NodeHostConfig, config.LogDBCallback, []string, []string,
 ) (raftio.ILogDB, error)
 
+func newMachine(shard, replica uint64) statemachine.IStateMachine {
+	if *votes {
+		return voteMachine{counts: tally{}}
+	}
+	return machine{}
+}
+
 // machine is a state machine that does nothing.
 type machine struct{}
-
-func newMachine(shard, replica uint64) statemachine.IStateMachine { return machine{} }
 
 func (machine) Update(statemachine.Entry) (result statemachine.Result, err error) { return }
 func (machine) Lookup(any) (any, error)                                           { return nil, nil }
@@ -163,3 +230,15 @@ func (machine) RecoverFromSnapshot(io.Reader, []statemachine.SnapshotFile, <-cha
 	return nil
 }
 func (machine) Close() error { return nil }
+
+// voteMachine is the vote counter. It makes no snapshots.
+type voteMachine struct {
+	machine
+	counts tally
+}
+
+func (m voteMachine) Update(entry statemachine.Entry) (statemachine.Result, error) {
+	return statemachine.Result{Value: uint64(m.counts.apply(entry.Cmd))}, nil
+}
+
+func (m voteMachine) Lookup(any) (any, error) { return m.counts.total(), nil }

@@ -6,7 +6,6 @@ package main
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -17,8 +16,6 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 )
-
-var votes = flag.Bool("votes", false, "run the vote counter instead of a state machine that does nothing")
 
 func main() {
 	parseOptions()
@@ -32,6 +29,7 @@ func main() {
 		members.Servers = append(members.Servers, raft.Server{ID: name(id), Address: transport.LocalAddr()})
 	}
 	var nodes []*raft.Raft
+	tallies := map[*raft.Raft]tally{}
 	for id, transport := range transports {
 		config := raft.DefaultConfig()
 		config.LocalID = name(id)
@@ -42,18 +40,24 @@ func main() {
 		logs, stable := stores(id)
 		snapshots := raft.NewDiscardSnapshotStore()
 		check(raft.BootstrapCluster(config, logs, stable, snapshots, transport, members))
+		counts := tally{}
 		var state raft.FSM = machine{}
 		if *votes {
-			state = tally{counts: map[string]int{}}
+			state = voteMachine{counts: counts}
 		}
 		node, err := raft.NewRaft(config, state, logs, stable, snapshots, transport)
 		check(err)
 		nodes = append(nodes, node)
+		tallies[node] = counts
 	}
 	leader := leader(nodes)
 	if *votes {
-		result, _ := measure(voter(leader))
-		result.print()
+		propose := func(_ int, command []byte) error { return leader.Apply(command, 5*time.Second).Error() }
+		measureVotes(propose, func() int {
+			// After the barrier, nothing changes the tally.
+			check(leader.Barrier(time.Minute).Error())
+			return tallies[leader].total()
+		})
 		return
 	}
 	result, _ := measure(func(_ int) error { return leader.Apply(make([]byte, *valueSize), time.Minute).Error() })
@@ -140,3 +144,24 @@ func (machine) Snapshot() (raft.FSMSnapshot, error)  { return machine{}, nil }
 func (machine) Restore(io.ReadCloser) error          { return nil }
 func (machine) Persist(sink raft.SnapshotSink) error { return sink.Close() }
 func (machine) Release()                             {}
+
+// voteMachine is the vote counter. It makes no snapshots.
+type voteMachine struct {
+	machine
+	counts tally
+}
+
+func (m voteMachine) Apply(entry *raft.Log) any {
+	if entry.Type != raft.LogCommand {
+		return nil
+	}
+	return m.counts.apply(entry.Data)
+}
+
+func (m voteMachine) ApplyBatch(entries []*raft.Log) []any {
+	results := make([]any, len(entries))
+	for i, entry := range entries {
+		results[i] = m.Apply(entry)
+	}
+	return results
+}

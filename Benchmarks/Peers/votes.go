@@ -1,44 +1,40 @@
-// The vote counter of docs/library/tutorial.md for hashicorp/raft, with commands in JSON. `hashicorp --votes` runs it, and
-// vote-benchmark is the same program on swift-raft.
+// The vote counter of docs/library/tutorial.md, with commands in JSON. `hashicorp --votes` and `dragonboat --votes` run
+// it, and vote-benchmark is the same program on swift-raft.
 package main
 
 import (
 	"encoding/json"
+	"flag"
+	"fmt"
 	"math/rand"
 	"strconv"
-	"time"
-
-	"github.com/hashicorp/raft"
 )
+
+var votes = flag.Bool("votes", false, "run the vote counter instead of a state machine that does nothing")
 
 type vote struct{ Name, Note string }
 
-// tally has the votes for each name. It makes no snapshots.
-type tally struct {
-	machine
-	counts map[string]int
-}
+// tally has the votes for each name.
+type tally map[string]int
 
-func (t tally) Apply(entry *raft.Log) any {
-	if entry.Type != raft.LogCommand {
-		return nil
-	}
+// apply counts an encoded vote, and returns the new count of its name.
+func (t tally) apply(command []byte) int {
 	var v vote
-	check(json.Unmarshal(entry.Data, &v))
-	t.counts[v.Name]++
-	return t.counts[v.Name]
+	check(json.Unmarshal(command, &v))
+	t[v.Name]++
+	return t[v.Name]
 }
 
-func (t tally) ApplyBatch(entries []*raft.Log) []any {
-	results := make([]any, len(entries))
-	for i, entry := range entries {
-		results[i] = t.Apply(entry)
+func (t tally) total() (sum int) {
+	for _, count := range t {
+		sum += count
 	}
-	return results
+	return sum
 }
 
-// voter returns a function that votes once for a client's own name.
-func voter(leader *raft.Raft) func(client int) error {
+// measureVotes lets each client vote for its own name, and prints the report. It fails if a vote was lost or counted
+// twice. It calls readTotal once, after the last vote was acknowledged.
+func measureVotes(propose func(client int, command []byte) error, readTotal func() int) {
 	// Letters need no escapes in JSON.
 	letters := make([]byte, *valueSize)
 	for i := range letters {
@@ -49,11 +45,18 @@ func voter(leader *raft.Raft) func(client int) error {
 	for client := range *clients {
 		ballots = append(ballots, vote{"name-" + strconv.Itoa(client), note})
 	}
-	return func(client int) error {
+
+	result, warmUpCount := measure(func(client int) error {
 		command, err := json.Marshal(ballots[client])
 		if err != nil {
 			return err
 		}
-		return leader.Apply(command, 5*time.Second).Error()
+		return propose(client, command)
+	})
+
+	acknowledged := warmUpCount + result.Count
+	if counted := readTotal(); counted != acknowledged {
+		check(fmt.Errorf("%d votes were acknowledged, but %d were counted", acknowledged, counted))
 	}
+	result.print()
 }
