@@ -11,7 +11,7 @@ from statistics import median
 from typing import Any, NamedTuple
 
 from .runner import Figures
-from .tables import TABLES, Runs, number, ratio, table
+from .tables import TABLES, Runs, fastest_peer, number, ratio, table
 
 Results = dict[str, Any]
 
@@ -36,19 +36,30 @@ class Headline(NamedTuple):
     bar: str | None = None
 
 
+def library_headlines(library: Figures) -> list[Headline]:
+    """Each row names the peer that is fastest under its load."""
+    def headline(title: str, load: str, bar: str | None = None) -> Headline:
+        peer = fastest_peer(library, load)
+        if not peer:
+            return Headline(title, library["ours"][load], "", None)
+        label = peer
+        if load == "once":
+            label += ", at the leader, with sessions" if peer == "dragonboat" else ", at the leader, without sessions"
+        return Headline(title, library["ours"][load], label, library["peers"][peer][load], bar)
+
+    machine = "[the manual's state machine](docs/library/tutorial.md)"
+    return [headline(f"writes to {machine}, from all three nodes, applied once", "once", "state machine"),
+            headline("the same from one caller at the leader", "alone", "state machine, one caller"),
+            headline("writes at the leader, without sessions", "propose")]
+
+
 def headlines(figures: dict[str, Figures]) -> list[Headline]:
     rows = []
     if actors := figures.get("actors"):
         rows += [Headline("messages to actors", actors["rate32"], "NATS JetStream", actors.get("natsRate"), "actors"),
                  Headline("the same from one caller", actors["alone"], "NATS JetStream", actors.get("natsAlone"), "actors, one caller")]
     if library := figures.get("library"):
-        ours = library["ours"]
-        theirs = library.get("hashicorp", {})
-        peer = "hashicorp/raft"
-        rows += [Headline("writes to [the manual's state machine](docs/library/tutorial.md), at the leader",
-                          ours["leader"], peer, theirs.get("leader"), "state machine"),
-                 Headline("the same from all three nodes", ours["spread"], f"{peer}, at the leader", theirs.get("leader")),
-                 Headline("the same from one caller", ours["alone"], peer, theirs.get("alone"), "state machine, one caller")]
+        rows += library_headlines(library)
     if server := figures.get("server"):
         ours = server["ownClient"]
         theirs = server.get("etcd", {})

@@ -1,11 +1,13 @@
 """The parts of Benchmarks/measure. Each runs benchmarks, and returns what the pages need. It leaves out the peers that are missing."""
 import collections
 import json
+import os
 import shutil
 import sys
 from pathlib import Path
-from typing import Callable, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
+from .allocations import AllocationCounter
 from .runner import Figures, Runner, Skipped, path_of
 from .system_calls import SystemCallCounter, can_count, next_line
 from .wan import wan
@@ -48,23 +50,15 @@ def counts(runner: Runner) -> Figures:
     """Counting slows the programs a little, so these runs are apart from those for rates."""
     if not shutil.which("cc") or not can_count():
         raise Skipped("it needs cc, and perf with the right to count system calls; install gcc and linux-perf, and run it as root")
-    library = runner.folder / "count_allocations.so"
-    runner.output("cc", "-O2", "-shared", "-fPIC", HERE / "count_allocations.c", "-o", library)
-    total = runner.folder / "allocations"
-    total.write_bytes(bytes(8))
-
-    def allocation_count() -> int:
-        return int.from_bytes(total.read_bytes(), sys.byteorder)
-
+    allocations = AllocationCounter(runner)
     counter = SystemCallCounter(runner)
     runs = collections.defaultdict(list)
     for _ in range(runner.rounds):
-        with counter.start("env", f"LD_PRELOAD={library}", "actor-benchmark", "calls", runner.seconds, "1024,1",
-                           ALLOCATION_COUNT_FILE=str(total), GROUP_COUNT="32") as output:
+        with counter.start(*allocations.prefix, "actor-benchmark", "calls", runner.seconds, "1024,1", GROUP_COUNT="32") as output:
             next_line(output)
-            before = allocation_count()
+            before = allocations.total()
             busy = json.loads(next_line(output))
-            runs["allocations"].append((allocation_count() - before) / busy["count"])
+            runs["allocations"].append((allocations.total() - before) / busy["count"])
             next_line(output)
             alone = json.loads(counter.count_until_next_line(output))
         runs["systemCalls"].append(counter.total() / alone["count"])
@@ -114,61 +108,95 @@ def failover(runner: Runner) -> Figures:
     return {name: report[name] for name in ("killed", "stopped", "started", "idle")}
 
 
-class VoteLoad(NamedTuple):
-    options: str
-    # hashicorp/raft has neither forwarding nor sessions, and the tuning steps are ours.
-    runs_on_peer: bool = False
-
-
+# The options of each load of the vote counter, by program. The peers' callers are always at the leader.
 VOTE_LOADS = {
-    "leader": VoteLoad("--clients 1024", runs_on_peer=True),
-    "spread": VoteLoad("--clients 1024 --spread"),
-    "sessions": VoteLoad("--clients 1024 --spread --sessions"),
-    "large": VoteLoad("--clients 64 --value-size 65536", runs_on_peer=True),
-    "alone": VoteLoad("--clients 1", runs_on_peer=True),
-    "step1": VoteLoad("--clients 1024 --tuning 1"),
-    "step2": VoteLoad("--clients 1024 --tuning 2"),
-    "step3": VoteLoad("--clients 1024 --tuning 3"),
+    # hashicorp/raft has no sessions, so it does not apply a repeated write once.
+    "once": {"vote-benchmark": "--clients 1024 --spread", "dragonboat": "--clients 1024 --sessions", "hashicorp": "--clients 1024"},
+    "propose": {"vote-benchmark": "--clients 1024 --call propose", "dragonboat": "--clients 1024", "hashicorp": "--clients 1024"},
+    "alone": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 1"),
+    "large": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 64 --value-size 65536"),
+    "untuned": {"vote-benchmark": "--clients 1024"},
+    "step1": {"vote-benchmark": "--clients 1024 --tuning 1"},
+    "step2": {"vote-benchmark": "--clients 1024 --tuning 2"},
+    "step3": {"vote-benchmark": "--clients 1024 --tuning 3"},
 }
+# The libraries' names by program.
+PEER_LIBRARIES = {"hashicorp": "hashicorp/raft", "dragonboat": "dragonboat"}
+
+
+class VoteRunner:
+    """Runs the vote counter. Every run has a new cluster."""
+
+    def __init__(self, runner: Runner):
+        self.runner = runner
+        self.data = runner.folder / "votes"
+
+    def command(self, program: str, load: str, seconds: int) -> list[object]:
+        machine = ["--votes"] if program in PEER_LIBRARIES else []
+        return [program, *machine, *VOTE_LOADS[load][program].split(), "--seconds", seconds, "--data", self.data]
+
+    def reports(self, programs: list[str]) -> Iterator[tuple[str, str, Figures]]:
+        """Yields program, load and report for one round. Loads with the same options share a run."""
+        reports: dict[tuple[str, str], Figures] = {}
+        for load, options in VOTE_LOADS.items():
+            for program in programs:
+                if program not in options:
+                    continue
+                run = program, options[program]
+                if run not in reports:
+                    output = self.runner.benchmark(*self.command(program, load, self.runner.seconds))
+                    shutil.rmtree(self.data)
+                    reports[run] = json.loads(output.splitlines()[-1])
+                yield program, load, reports[run]
+
+    def own_allocations_per_write(self, counter: AllocationCounter) -> float:
+        os.sync()
+        with self.runner.start(*counter.prefix, *self.command("vote-benchmark", "once", self.runner.seconds)) as output:
+            # The program prints nothing if it fails, and `start` then raises its error.
+            output.readline()
+            before = counter.total()
+            report = output.readline()
+            allocation_count = counter.total() - before
+        shutil.rmtree(self.data)
+        return allocation_count / int(json.loads(report)["count"])
+
+    def system_calls_per_write(self, program: str) -> float:
+        counter = SystemCallCounter(self.runner)
+        with counter.start(*self.command(program, "alone", min(self.runner.seconds, 2))) as output:
+            next_line(output)
+            report = json.loads(counter.count_until_next_line(output))
+        shutil.rmtree(self.data)
+        return counter.total() / int(report["count"])
 
 
 def library(runner: Runner) -> Figures:
-    """The manual's vote counter on both libraries. Every run has a new cluster."""
-    data = runner.folder / "votes"
-
-    def rate(program: list[str], load: VoteLoad) -> float:
-        output = runner.benchmark(*program, *load.options.split(), "--seconds", runner.seconds, "--data", data)
-        shutil.rmtree(data)
-        return float(json.loads(output.splitlines()[-1])["commandsPerSecond"])
-
-    def system_calls_per_write(program: list[str]) -> float:
-        counter = SystemCallCounter(runner)
-        with counter.start(*program, "--clients", 1, "--seconds", min(runner.seconds, 2), "--data", data) as output:
-            next_line(output)
-            result = json.loads(counter.count_until_next_line(output))
-        shutil.rmtree(data)
-        return counter.total() / int(result["count"])
-
-    figures: Figures = {}
-    programs = {"ours": ["vote-benchmark"]}
-    if runner.has_peer("hashicorp"):
-        programs["hashicorp"] = ["hashicorp", "--votes"]
-        figures["hashicorpVersion"] = runner.version("hashicorp")
-    for name in programs:
-        figures[name] = collections.defaultdict(list)
+    """The manual's vote counter on all libraries. Counting from outside slows a program, so it has runs apart from those for rates."""
+    peers = [program for program in PEER_LIBRARIES if runner.has_peer(program)]
+    programs = ["vote-benchmark", *peers]
+    allocations = AllocationCounter(runner) if shutil.which("cc") else None
+    if not allocations:
+        print("allocations are not counted: that needs cc", file=sys.stderr)
     counts_calls = can_count()
     if not counts_calls:
         print("system calls are not counted: that needs perf and root", file=sys.stderr)
 
+    votes = VoteRunner(runner)
+    runs: dict[str, Figures] = {program: collections.defaultdict(list) for program in programs}
     for _ in range(runner.rounds):
-        for row, load in VOTE_LOADS.items():
-            for name, program in programs.items():
-                if name == "ours" or load.runs_on_peer:
-                    figures[name][row].append(rate(program, load))
+        for program, load, report in votes.reports(programs):
+            runs[program][load].append(report["commandsPerSecond"])
+            if load == "once":
+                runs[program]["time"].append(report["cpuMicroseconds"])
+                # Go does not use malloc, and always counts its own allocations.
+                if program in peers:
+                    runs[program]["allocations"].append(report["allocations"])
+        if allocations:
+            runs["vote-benchmark"]["allocations"].append(votes.own_allocations_per_write(allocations))
         if counts_calls:
-            for name, program in programs.items():
-                figures[name]["systemCalls"].append(system_calls_per_write(program))
-    return figures
+            for program in programs:
+                runs[program]["systemCalls"].append(votes.system_calls_per_write(program))
+    return {"ours": runs["vote-benchmark"],
+            "peers": {PEER_LIBRARIES[peer]: {"version": runner.version(peer), **runs[peer]} for peer in peers}}
 
 
 def bare_rates(runner: Runner, rate: str, *words: object) -> Figures:
@@ -187,7 +215,7 @@ def bare_rates(runner: Runner, rate: str, *words: object) -> Figures:
 
 def durable(runner: Runner) -> Figures:
     peers = []
-    for name, program in [("hashicorp/raft", "hashicorp"), ("dragonboat", "dragonboat")]:
+    for program, name in PEER_LIBRARIES.items():
         if runner.has_peer(program):
             peers += ["--peer", f"{name} {runner.version(program)}={path_of(program)}"]
     return bare_rates(runner, "callsPerSecond", "durable", "--work", "write", *peers)

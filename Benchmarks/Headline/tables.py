@@ -45,27 +45,44 @@ def table(head: list[str], rows: list[list[str]]) -> str:
     return "\n".join([line(head), "|---" * len(head) + "|", *map(line, rows)])
 
 
+def fastest_peer(library: Figures, load: str) -> str | None:
+    """The name of the peer with the highest median rate under this load."""
+    peers: dict[str, Figures] = library["peers"]
+    if not peers:
+        return None
+    return max(peers, key=lambda name: median(peers[name][load]))
+
+
 def library_table(library: Figures) -> str:
+    """A row of costs is compared with the peer that is fastest under its load, even if another one costs less."""
     ours = library["ours"]
-    theirs = library.get("hashicorp", {})
+    peers = library["peers"]
     head = ["", "swift-raft"]
-    if theirs:
-        head += [f"hashicorp/raft {library['hashicorpVersion']}", "ratio"]
-    rows = [
-        ["writes/s, 1,024 callers at the leader", *comparison(ours["leader"], theirs.get("leader"))],
-        ["writes/s, a third of them at each node", *comparison(ours["spread"], theirs.get("leader"))],
-        ["the same, each in a session", *comparison(ours["sessions"], theirs.get("leader"))],
-        ["writes/s, 64 callers with commands of 64 KiB", *comparison(ours["large"], theirs.get("large"))],
-        ["writes/s, one caller", *comparison(ours["alone"], theirs.get("alone"))]]
-    if "systemCalls" in ours:
-        rows.append(["system calls per write, one caller", *comparison(ours["systemCalls"], theirs.get("systemCalls"))])
+    if peers:
+        head += [f"{name} {peer['version']}" for name, peer in peers.items()] + ["ratio to the fastest peer"]
+    rows = []
+    for title, figure, load in [
+            ("writes/s, 1,024 callers at all nodes, applied once", "once", "once"),
+            ("writes/s, 1,024 callers at the leader, without sessions", "propose", "propose"),
+            ("writes/s, one caller", "alone", "alone"),
+            ("writes/s, 64 callers with commands of 64 KiB", "large", "large"),
+            ("CPU µs per write of the first row", "time", "once"),
+            ("allocations per write of the first row", "allocations", "once"),
+            ("system calls per write, one caller", "systemCalls", "alone")]:
+        # The counts need tools that a machine may lack.
+        if figure not in ours:
+            continue
+        cells = [title, cell(ours[figure]), *(cell(peer[figure]) for peer in peers.values())]
+        if fastest := fastest_peer(library, load):
+            cells.append(ratio(ours[figure], peers[fastest][figure]))
+        rows.append(cells)
     return table(head, rows)
 
 
 def tuning_table(library: Figures) -> str:
     ours = library["ours"]
-    titles = {"leader": "the manual's program", "step1": "after step 1", "step2": "after steps 1 and 2", "step3": "after steps 1 to 3"}
-    rows = [[title, cell(ours[row]), ratio(ours[row], ours["leader"])] for row, title in titles.items()]
+    titles = {"untuned": "the manual's `write`", "step1": "after step 1", "step2": "after steps 1 and 2", "step3": "after steps 1 to 3"}
+    rows = [[title, cell(ours[row]), ratio(ours[row], ours["untuned"])] for row, title in titles.items()]
     return table(["1,024 callers at the leader", "writes/s", "ratio to the first row"], rows)
 
 
