@@ -168,6 +168,15 @@ struct NewMessageTests {
         #expect(ReaderRules(old, beside: old).refusal(ofUndecodable: nil, because: "") == nil)
     }
 
+    @Test("It refuses nothing for good before the running hosts have told their releases")
+    func undecodableAtStart() {
+        var rules = ReaderRules(outline(Plain.self, 1))
+        rules.note(hosts: [2: true])
+        #expect(rules.refusal(ofUndecodable: pay, because: "")?.code == .unavailable)
+        rules.note(hosts: [2: false])
+        #expect(rules.refusal(ofUndecodable: pay, because: "") == nil)
+    }
+
     @Test("Exactly those messages and replies are refused that the other release fails to decode")
     func values() throws {
         let rules = ReaderRules(outline(Account<New>.self, 1), beside: outline(Account<Old>.self, 1))

@@ -145,11 +145,16 @@ package struct ReaderRules: Sendable {
         let found = differences(from: version).first { _, difference in
             subject.map(difference.wider.contains) ?? difference.isOtherBuild
         }
-        return found.map {
-            RaftError(
+        if let host = found?.key {
+            return RaftError(
                 .unsupportedByMembers,
-                "host \($0.key) runs another release, so repeat the call when all hosts run the same one. Here, \(reason)"
+                "host \(host) runs another release, so repeat the call when all hosts run the same one. Here, \(reason)"
             )
+        }
+        // Just after its start, this host cannot tell a wrong call from one of another release.
+        return hosts.filter { $0.value && !answered.contains($0.key) }.keys.min().map {
+            RaftError(
+                .unavailable, "host \($0) has not said yet which release it runs; try again soon. Here, \(reason)")
         }
     }
 }
