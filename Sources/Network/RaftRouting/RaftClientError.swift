@@ -110,3 +110,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
 
     public var description: String { message }
 }
+
+extension RaftClientError: RolloutError {
+    package var needsUpgrade: Bool { reason == .node(.unsupportedByMembers) }
+}

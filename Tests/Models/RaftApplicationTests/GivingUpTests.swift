@@ -85,6 +85,20 @@ struct GivingUpTests {
         #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
     }
 
+    @Test("A call of the handler that has to wait for a rollout uses up no attempt")
+    func refusedDuringRollout() throws {
+        let cluster = try TestCluster(Post.self)
+        var attemptCount = 0
+        cluster.onEffect(of: Outbox.self) { _, _, _ in
+            attemptCount += 1
+            guard attemptCount > 4 else { throw RaftError(.unsupportedByMembers, "the message is new") }
+            throw Bounce()
+        }
+        try cluster.send(Outbox.Send(address: "bad"), to: "ann")
+        try cluster.advance(by: .seconds(30))
+        #expect(try attemptCount == 7 && failures(cluster, of: "ann").first == ["bad: bounced"])
+    }
+
     @Test("A skipped entry ends the effect without telling the application, so it is not proposed again")
     func skipped() throws {
         typealias Entry = HostedCommand<ActorGroup<Post>.Command>

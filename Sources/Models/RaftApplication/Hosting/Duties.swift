@@ -392,8 +392,12 @@ final class Duties<Machine: Application>: Sendable {
 
     private func ended(_ attempt: DutyRules.Attempt, in term: Term, _ error: (any Error)?) {
         let (now, failure) = (loop.now, error.map { "\($0)" })
+        // The handler's own call has to wait for a rollout. Its work outside may have succeeded.
+        let isExcused = (error as? any RolloutError)?.needsUpgrade == true
         let pause = state.withLock { state -> Duration? in
-            guard state.term == term, let pause = state.rules?.ended(attempt, failure: failure, now: now) else {
+            guard state.term == term,
+                let pause = state.rules?.ended(attempt, failure: failure, isExcused: isExcused, now: now)
+            else {
                 return nil
             }
             state.failureCount += 1

@@ -26,8 +26,10 @@ struct DutyRules {
         var count: Int
         var reason: String
         var limits = EffectLimits()
+        /// How many of the attempts do not count towards the limit.
+        var excusedCount = 0
 
-        var isFinal: Bool { limits.maximumAttempts.map { count >= $0 } ?? false }
+        var isFinal: Bool { limits.maximumAttempts.map { count - excusedCount >= $0 } ?? false }
     }
 
     static let pauses = Duration.milliseconds(100)...Duration.seconds(30)
@@ -216,7 +218,9 @@ struct DutyRules {
     mutating func woke(for time: Instant) { if wakesAt == time { wakesAt = nil } }
 
     /// Notes the end of an attempt. After a failure, returns the pause before the next one.
-    mutating func ended(_ attempt: Attempt, failure: String?, now: Instant) -> Duration? {
+    ///
+    /// - Parameter isExcused: whether the failure says nothing about the effect, so that it uses up no attempt.
+    mutating func ended(_ attempt: Attempt, failure: String?, isExcused: Bool = false, now: Instant) -> Duration? {
         let id = attempt.id
         guard let (number, _, limits) = running[id], number == attempt.number else {
             guard let count = stuckCounts[id] else { return nil }
@@ -236,7 +240,9 @@ struct DutyRules {
         var pause = min(Self.pauses.lowerBound * (1 << min(attempt.number - 1, 16)), Self.pauses.upperBound)
         // If the entry that gives up has failed, the application must still learn why the effect has.
         let final = failures[id].flatMap { $0.isFinal ? $0.reason : nil }
-        let noted = Failure(count: attempt.number, reason: final ?? failure.cut(toBytes: 300), limits: limits)
+        let noted = Failure(
+            count: attempt.number, reason: final ?? failure.cut(toBytes: 300), limits: limits,
+            excusedCount: (failures[id]?.excusedCount ?? 0) + (isExcused && final == nil ? 1 : 0))
         failures[id] = noted
         if noted.isFinal, final == nil { pause = .zero }
         if noted.isFinal || stuckCounts[id] != Self.maximumStuckCount { retry(id, limits, at: now + pause) }

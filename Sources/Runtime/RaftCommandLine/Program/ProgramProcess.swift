@@ -158,10 +158,7 @@ package struct ProgramProcess: Sendable {
         var pause = Duration.seconds(1)
         while true {
             do { return try await served.work() } catch {
-                let needsUpgrade =
-                    (error as? RaftClientError)?.reason == .node(.unsupportedByMembers)
-                    || (error as? RaftError)?.code == .unsupportedByMembers
-                guard needsUpgrade else { throw error }
+                guard (error as? any RolloutError)?.needsUpgrade == true else { throw error }
                 logger.warning("run(on:) waits for the rollout, and begins again in \(pause): \(error)")
             }
             try await Task.sleep(for: pause)
