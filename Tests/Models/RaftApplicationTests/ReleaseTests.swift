@@ -87,6 +87,15 @@ struct ReleaseTests {
         #expect(ids == Set(cluster.effects.suffix(1).map(\.id)))
     }
 
+    @Test("A release that requests an effect for an old entry that had none does not start")
+    func effectForOldEntry() throws {
+        let cluster = try TestCluster(
+            nodeCount: 1, configure: keepLog, from: Shop.release(1, requests: []),
+            to: Shop.release(2, requests: [Work.mail]))
+        try cluster.propose(Buy(order: 1))
+        #expect(refusal { try cluster.upgrade(1) }.contains("(effects)"))
+    }
+
     @Test("For the same program a report removes exactly its effects, also twice, and its notes name no effect")
     func reports() {
         var random = RandomSource(seed: 1)

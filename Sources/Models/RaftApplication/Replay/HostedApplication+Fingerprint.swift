@@ -12,8 +12,8 @@ extension HostedApplication {
             visit("(timers)", timers.records(in: timers.queue.sample(limit: Self.sampledTimerCount)))
             visit("(times of timers)", timers.queue.scheduleDigest)
             if context.logsEffects {
-                // Every build runs the logged values, and the others have not run yet. So a release may change either.
-                visit("(effects)", context.effects.loggedCount)
+                // Every build runs the logged values. But one that requests more for old entries would log and run those.
+                visit("(effects)", pendingEffectCount)
             } else {
                 let hasManyEffects = pendingEffectCount > Fingerprinter.maximumKeyCount
                 visit("(effects)", hasManyEffects ? pendingEffectCount : context.effects.records)
