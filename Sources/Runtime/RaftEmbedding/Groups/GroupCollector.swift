@@ -177,7 +177,8 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
             throw RaftError(.unavailable, "it is being created")
         case .deleted: return noteDeleted(name)
         case .hosts(let hosts):
-            let source = hosts[attempt % hosts.count]
+            // Only the leader has the effects of actors with the keys that it is about to log.
+            let source = hasLayout ? hosts[hosts.count - 1] : hosts[attempt % hosts.count]
             return try begin(
                 name, at: source,
                 call(source, HostMethods.buildSnapshot, BackupStep(group: name), within: Self.buildTimeout))
