@@ -25,7 +25,8 @@ extension ReplicaTraps {
                 .unavailable, "\(endCount) processes have ended during it, so it is tried again after a pause")
         }
         let mustWait =
-            endCount >= Self.endCountOfTrial ? !ledger.beginTrial() : ledger.followsUnscopedTrap && ledger.awaitsTrial()
+            endCount >= Self.endCountOfTrial
+            ? !ledger.beginTrial(afterEnds: endCount) : ledger.followsUnscopedTrap && ledger.awaitsTrial()
         if mustWait {
             throw RaftError(
                 .unavailable, "the process has ended twice during several effects, so they run one at a time")

@@ -18,10 +18,14 @@ extension TrapLedger {
     }
 
     /// Returns false while another suspected effect has its turn. A turn is limited, because that effect may never return.
-    func beginTrial() -> Bool {
-        trialEnd.withLock { end in
+    ///
+    /// After a trap outside all scopes, only an effect that has run alone can be blamed. So a turn then outlasts the usual timeout
+    /// of an attempt, and grows with each end.
+    func beginTrial(afterEnds count: Int) -> Bool {
+        let turn = Duration.seconds(followsUnscopedTrap ? 35 * min(count, 100) : 10)
+        return trialEnd.withLock { end in
             if waits(until: end) { return false }
-            end = uptime.withLock { $0 } + .seconds(10)
+            end = uptime.withLock { $0 } + turn
             return true
         }
     }

@@ -129,6 +129,7 @@ struct ProcessEndTests {
         for _ in 1...2 { try trapOutsideScopes(during: small, large) }
         #expect(!machine.traps.isHolding)
         let first = try machine.traps.begin(effect: small)
+        for _ in 0...Int(.seconds(60) / HangWatch.interval) { machine.traps.ledger.tick() }
         for other in [large, newer] { #expect(throws: RaftError.self) { try machine.traps.begin(effect: other) } }
         machine.traps.end(first)
         try trapOutsideScopes(during: newer, large)
