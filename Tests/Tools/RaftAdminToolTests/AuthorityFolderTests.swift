@@ -70,6 +70,28 @@ struct AuthorityFolderTests {
         #expect(try await revoke("--name", "client/ann") == [first, deleted, serial("laptop/ann")])
     }
 
+    @Test("A name does not revoke a namesake in another cluster")
+    func namesake() async throws {
+        try issue("ann", to: "laptop/ann")
+        try CertIssue.parse(
+            ["--cluster", "other", "--role", "client", "--name", "ann"] + pair("laptop/other") + authority("prod/ca")
+        ).run()
+        let failure = await #expect(throws: Failure.self) { try await revoke("--name", "client/ann") }
+        #expect(failure?.message.contains("give the whole URI") == true)
+        let second = try issue("ann", to: "prod/ann")
+        #expect(try await revoke("--name", "client/ann") == [second, serial("laptop/ann")])
+    }
+
+    @Test("A link to the key shares the key's record")
+    func linkedKey() async throws {
+        for stem in ["ca", "ca-key"] {
+            try FileManager.default.createSymbolicLink(
+                atPath: file("laptop/\(stem)"), withDestinationPath: file("prod/\(stem)"))
+        }
+        let linked = try issue("ann", to: "laptop/ann", by: "laptop/ca")
+        #expect(try await revoke("--name", "client/ann") == [linked])
+    }
+
     @Test("What an intermediate issues or renews has its chain, and stays known after a rotation by another authority")
     func intermediate() async throws {
         try makeIntermediate()

@@ -30,12 +30,29 @@ struct AuthorityFolder {
     let path: String
     private let ca: String
     private var replaced: String { path + "/replaced" }
-    private var record: String { path + "/.issued" }
+    /// It is beside the key itself, so that every link to the key finds the same one.
+    private let record: String
 
     init(certificate: String, key: String) throws(RaftError) {
         authority = try CertificateAuthority(certificate: certificate, key: key)
         ca = certificate
         path = URL(fileURLWithPath: key).deletingLastPathComponent().path
+        record = URL(fileURLWithPath: key).resolvingSymlinksInPath().deletingLastPathComponent().path + "/.issued"
+    }
+
+    /// The certificates that a name stands for, and the holders of that name in other clusters that it leaves out.
+    ///
+    /// A name without a cluster means the holders whose files are in the folder. Otherwise it must fit only one in the record.
+    func issued(to name: String, among all: [Issued]) throws(Failure) -> (own: [Issued], namesakes: [String]) {
+        let found = all.filter { $0.isHeld(by: name) }
+        let holders = Set(found.map(\.holder))
+        let inFolder = Set(found.filter { !$0.path.hasPrefix(record + "/") }.map(\.holder))
+        guard holders.count > 1 else { return (found, []) }
+        guard !inFolder.isEmpty else {
+            throw Failure(
+                .refused, "\(name) fits \(holders.sorted().joined(separator: " and ")); give the whole URI as the name")
+        }
+        return (found.filter { inFolder.contains($0.holder) }, holders.subtracting(inFolder).sorted())
     }
 
     /// Creates an authority. The first certificate in its record is its own.

@@ -172,7 +172,11 @@ struct CertRevoke: AsyncParsableCommand {
             try add([given] + before, of: given.holder)
         }
         for holder in name {
-            let found = all.filter { $0.isHeld(by: holder) }
+            let (found, namesakes) = try folder.issued(to: holder, among: all)
+            for other in namesakes {
+                Console.error(
+                    "\(other) is of another cluster, and is not revoked; to revoke it, give that URI as the name")
+            }
             if !found.contains(where: { $0.isReplaced || !earlier }) {
                 try checkOtherAuthorities(in: folder, holders: [holder])
             }
