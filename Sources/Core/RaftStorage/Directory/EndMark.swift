@@ -47,7 +47,7 @@ package struct EndMark: Sendable {
                 } else if (try? DataDirectory.isUnfinished(successor, fileSystem)) == true {
                     "That recovery was interrupted; repeat it with --into \(successor)."
                 } else {
-                    "Start the node on \(successor)."
+                    "Start the node on \(successor). Only if that directory is lost, and no member of its cluster runs, remove \(recoveredPath)."
                 }
             throw RaftError(
                 .wrongDirectory,

@@ -183,7 +183,8 @@ public final class OfflineRecovery: Sendable {
         guard case .ours(let new) = try DataDirectory.contents(of: path, fileSystem: fileSystem),
             new.cluster == old.cluster, new.node == old.node, holdsDrill == isDrill
         else { return false }
-        if isDrill { return true }
+        // A drill leaves no mark, and the result may be that of an older copy.
+        if isDrill { return wasEmpty || isUnused(result, in: path, ofAllIn: data, fileSystem) }
         if case .recovered(_, let named)? = mark { return named == nil || named == new.incarnation }
         return try finishUnmarked(data, into: path, as: new.incarnation, result, wasEmpty: wasEmpty, fileSystem)
     }

@@ -211,6 +211,15 @@ struct OfflineRecoveryTests {
         #expect(try !OfflineRecovery.finish(data: Self.old, into: Self.new, isDrill: true, fileSystem: disk))
     }
 
+    @Test("A drill of older data does not pass for a new one")
+    func secondDrill() throws {
+        let disk = SimulatedFileSystem()
+        try Self.prepare(disk)
+        try Self.drill(disk)
+        try Self.append(to: Self.old, disk)
+        #expect(try !OfflineRecovery.finish(data: Self.old, into: "/drill", isDrill: true, fileSystem: disk))
+    }
+
     @Test("Only a drill recovers from a generation that has ended", arguments: [false, true])
     func endedGeneration(isRecovered: Bool) throws {
         let disk = SimulatedFileSystem()

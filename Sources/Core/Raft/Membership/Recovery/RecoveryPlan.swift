@@ -117,6 +117,10 @@ public struct RecoveryPlan: Hashable, Sendable {
             throw refuse("the new incarnation of node \(me) must not be 0 or \(survivor.incarnation), the old one")
         }
         let term = max(survivor.hardState.currentTerm, survivor.last.term)
+        var marking = succession
+        // A drill stays one, or it would begin to make backups where production does.
+        if survivor.generation.map(Succession.isDrill) == true { marking?.isDrill = true }
+        let mark = marking?.generation(from: mark) ?? mark
         let usual = gap ?? IndexGap.length(mark)
         let gap = succession?.widening(usual, after: survivor.last) ?? usual
         guard let id = IndexGap.entry(behind: survivor.last, term: term, gap: gap) else {
@@ -125,10 +129,7 @@ public struct RecoveryPlan: Hashable, Sendable {
         self.survivor = survivor
         self.others = others
         self.incarnation = incarnation
-        var marking = succession
-        // A drill stays one, or it would begin to make backups where production does.
-        if survivor.generation.map(Succession.isDrill) == true { marking?.isDrill = true }
-        self.mark = marking?.generation(from: mark) ?? mark
+        self.mark = mark
         self.id = id
         var removed = Self.removed(survivor, others, parent)
         if let succession {
