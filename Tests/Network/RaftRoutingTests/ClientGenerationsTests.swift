@@ -69,6 +69,15 @@ struct ClientGenerationsTests {
         await pool.close()
     }
 
+    @Test("An administrator waits long enough for a generation on another continent")
+    func administrator() async throws {
+        nodes.endsWaits.withLock { $0 = true }
+        let pool = pool(ClientGenerations(endpoints: ["a", "silent"], timeout: .seconds(5)))
+        _ = try await pool.channel(to: "a", purpose: .admin, within: .seconds(100))
+        #expect(nodes.waits.withLock { $0 } == [.milliseconds(900)])
+        await pool.close()
+    }
+
     @Test("A client with one endpoint does not wait")
     func soleEndpoint() async throws {
         let pool = pool(ClientGenerations(endpoints: ["a"], timeout: .seconds(5)))

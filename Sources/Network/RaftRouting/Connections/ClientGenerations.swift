@@ -3,14 +3,10 @@ internal import RaftTransport
 
 /// What one client and the routers of its groups know about the generations behind its endpoints.
 package final class ClientGenerations: Sendable {
-    /// The longest time for which a client's first connection waits for the other endpoints. A node tells its generation
-    /// after three round trips, so this reaches those that are up to 80 ms farther away.
-    private static let longestWait = Duration.milliseconds(250)
-
     let endpoints: [String]
     private let clients: GenerationWatch
     let administrators: GenerationWatch
-    private let wait: Duration
+    private let timeout: Duration
     /// For each purpose in use, ends once calls may be sent.
     private let firstContacts = Locked<[Purpose: SharedAttempt<Bool>]>([:])
     /// Endpoints whose statuses have shown one generation. Hosts that were never restored each announce another id.
@@ -21,7 +17,7 @@ package final class ClientGenerations: Sendable {
         self.endpoints = endpoints
         clients = GenerationWatch(endpoints: endpoints)
         administrators = GenerationWatch(endpoints: endpoints, isAdministrator: true)
-        wait = min(Self.longestWait, timeout / 4)
+        self.timeout = timeout
     }
 
     func watch(for purpose: Purpose) -> GenerationWatch { purpose == .client ? clients : administrators }
@@ -42,6 +38,9 @@ package final class ClientGenerations: Sendable {
     /// Waits until every endpoint has told its generation or has failed. Once one caller has given up, nobody waits again.
     func awaitFirstContact(for purpose: Purpose, on clock: any ClientClock) async {
         guard let contact = firstContacts.withLock({ $0[purpose] }), contact.result == nil else { return }
+        // A node tells its generation after three round trips. So a client reaches those that are up to 80 ms farther away, and
+        // an administrator, whose few calls matter more than their latency, those on any continent.
+        let wait = min(Duration.milliseconds(purpose == .admin ? 900 : 250), timeout / 4)
         _ = await contact.value(within: wait, on: clock)
         contact.end(true)
     }

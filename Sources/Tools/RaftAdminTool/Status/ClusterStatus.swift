@@ -89,7 +89,7 @@ package struct ClusterStatus: Hashable {
     }
 
     /// The nodes as they have answered, with those of other generations.
-    private var shownNodes: [Node] {
+    var shownNodes: [Node] {
         let shown = nodes.map { node in
             guard let status = node.outsider else { return node }
             return Node(
@@ -130,6 +130,11 @@ package struct ClusterStatus: Hashable {
 
     var safeguards: SafeguardView {
         SafeguardView(members: shownNodes.compactMap(\.status).map { ($0.id, $0.safeguards) })
+    }
+
+    /// The backups of another generation do not count.
+    var missingBackupsLine: String? {
+        SafeguardView(members: nodes.compactMap(\.status).map { ($0.id, $0.safeguards) }).missingBackupsLine
     }
 
     /// The members that raise the versions only on request.

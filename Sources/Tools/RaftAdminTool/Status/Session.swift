@@ -34,10 +34,20 @@ struct SessionListing: AsyncParsableCommand {
             // Silent nodes must leave time for the last one.
             let share = options.timeout.duration / endpoints.count
             return try await client.retrying {
-                for other in endpoints.dropLast() {
-                    if let list = try? await client.listSessions(of: other, timeout: share) { return list }
+                var failures: [RaftClientError] = []
+                for other in endpoints {
+                    do throws(RaftClientError) {
+                        let list = try await client.listSessions(
+                            of: other, timeout: other == endpoints.last ? nil : share)
+                        guard endpoint == nil, let refusal = client.router.generationRefusal(at: other) else {
+                            return list
+                        }
+                        failures.append(RaftClientError(.unavailable, "\(other): \(refusal)"))
+                    } catch {
+                        failures.append(error)
+                    }
                 }
-                return try await client.listSessions(of: endpoints[endpoints.count - 1])
+                throw failures[failures.count - 1]
             }
         }
         switch options.output {

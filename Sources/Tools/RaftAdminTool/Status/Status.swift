@@ -72,7 +72,7 @@ package struct Status: AsyncParsableCommand {
             try Console.out(status.table.text(color: Console.usesColor))
             let safeguards = status.safeguards
             for note in status.notes + safeguards.notes
-                + [safeguards.missingBackupsLine, safeguards.generationLine].compactMap(\.self)
+                + [status.missingBackupsLine, safeguards.generationLine].compactMap(\.self)
             {
                 try Console.out("\(note)\n")
             }

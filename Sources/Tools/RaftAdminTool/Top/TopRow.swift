@@ -32,7 +32,7 @@ struct TopRow: Hashable {
     static func rows(_ status: ClusterStatus, since earlier: ClusterStatus?) -> [TopRow] {
         let members = MemberView(status).rows
         let commit = status.nodes.compactMap { $0.status?.commit }.max() ?? 0
-        return status.nodes.map { node in
+        return status.shownNodes.map { node in
             let before = earlier?.nodes.first { $0.id != nil && $0.id == node.id }?.status?.activity
             return TopRow(node, members.first { $0.id == node.id }, commit: commit, before)
         }
