@@ -122,7 +122,9 @@ final class BackupMaker: Sendable {
         if isStuck(state, now) {
             return "\(settings.directory) has not answered for \(Self.maximumPause.components.seconds / 60) minutes"
         }
-        return state.folderProblem ?? state.writeProblem ?? state.turnProblem
+        // A member that had got another turn would have failed again by now. Others make the backups, and the cause may be gone.
+        let isOutdated = state.failure.map { (now - $0) / 3 > settings.interval } ?? false
+        return state.folderProblem ?? (isOutdated ? nil : state.writeProblem) ?? state.turnProblem
     }
 
     // MARK: Turns

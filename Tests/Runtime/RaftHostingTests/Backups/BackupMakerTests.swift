@@ -103,6 +103,16 @@ struct BackupMakerTests {
         #expect(try files() == 1)
     }
 
+    @Test("A failure is not reported for ever by a member that gets no further turn")
+    func outdatedFailure() {
+        member.turn = .success(true)
+        member.check()
+        member.loop.advance(.seconds(3 * 3600))
+        #expect(member.maker.status.problem != nil)
+        member.loop.advance(.seconds(1))
+        #expect(member.maker.status.problem == nil)
+    }
+
     @Test("A missing folder is reported once, and the member makes backups as soon as it exists")
     func folder() throws {
         let path = directory.file("later")
