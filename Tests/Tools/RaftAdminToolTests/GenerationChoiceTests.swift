@@ -74,6 +74,18 @@ struct GenerationChoiceTests {
         #expect(ClusterStatus.missing(answers) == ["n:1"])
     }
 
+    @Test("No host is chosen for a backup while a recovered group has an old namesake")
+    func recoveredGroup() {
+        let hosts = [1, 2].map { (id: UInt64) -> GroupTable.Answer in
+            var (list, replica) = (GroupList(host: NodeID(id)), GroupList.Replica(of: "a"))
+            replica.generation = id
+            list.replicas = [replica]
+            return ("h:\(id)", .success(list))
+        }
+        let failure = #expect(throws: Failure.self) { try GroupBackup.maker(nil, in: GroupTable(hosts)) }
+        #expect(failure?.message.contains("two groups a") == true)
+    }
+
     @Test("A superseded host neither hides the new one with its id nor speaks for a group")
     func supersededHost() {
         func host(generation: UInt64, term: UInt64) -> Result<GroupList, RaftClientError> {

@@ -16,7 +16,8 @@ struct GroupBackup: AsyncParsableCommand {
 
     func run() async throws {
         let text = try await options.withAdmin(saysWaiting: false) { client, context in
-            let (endpoint, host) = try Self.maker(on?.id, in: try await GroupTable(client, context, onlyHosts: true))
+            let (endpoint, host) = try Self.maker(
+                on?.id, in: try await GroupTable(client, context, onlyHosts: on != nil))
             let path = try await client.backUp(at: endpoint, timeout: max(options.timeout.duration, .seconds(600)))
             return "host \(host) has written and verified \(MemberText.escaped(path))"
         }
@@ -24,6 +25,12 @@ struct GroupBackup: AsyncParsableCommand {
     }
 
     static func maker(_ wanted: NodeID?, in table: GroupTable) throws(Failure) -> (endpoint: String, host: NodeID) {
+        if wanted == nil, let row = table.rows.first(where: \.hasNamesake) {
+            throw Failure(
+                .refused,
+                "the hosts have two groups \(row.replica.group), so the backup could be of the wrong one; see `raft group list`, and choose a host with --on"
+            )
+        }
         let hosts = table.hosts.compactMap { endpoint, result in (try? result.get()).map { (endpoint, $0) } }
         let able = hosts.filter { $1.host == wanted ?? $1.host && $1.backups != nil }
         guard

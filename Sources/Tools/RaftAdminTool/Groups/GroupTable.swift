@@ -7,6 +7,8 @@ struct GroupTable {
         var replica: GroupList.Replica
         var leader: NodeID?
         var problem: String?
+        /// Whether hosts have different groups of this name, as after a recovery that old hosts have missed.
+        var hasNamesake = false
     }
 
     let hosts: [Answer]
@@ -89,7 +91,8 @@ struct GroupTable {
         let problem = problems.compactMap { $0 }.first
         return Row(
             replica: best, leader: leader,
-            problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem)
+            problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem,
+            hasNamesake: namesake != nil)
     }
 
     var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
