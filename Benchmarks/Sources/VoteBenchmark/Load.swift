@@ -12,6 +12,9 @@ struct Load<Counter: VoteCounter> {
     private struct Report: Encodable {
         var commandsPerSecond: Double
         var count: Int
+        /// Of all three nodes and the callers, for one write.
+        var cpuMicroseconds: Double
+        var lightP99Milliseconds: Double?
     }
 
     private let nodes: [RaftNode<Counter>]
@@ -33,19 +36,36 @@ struct Load<Counter: VoteCounter> {
     /// Warms up, measures, and prints the result. Benchmarks/measure counts system calls between the two lines.
     func measure() async throws {
         let duration = Duration.seconds(settings.seconds)
-        let warmUpCount = try await runCallers(for: duration / 10)
+        let earlierCount = try await fillState() + runCallers(for: duration / 10)
 
         printAtOnce("measuring")
         let start = ContinuousClock.now
+        let startTime = processorMicroseconds()
+        async let lightTimes = settings.lightCaller ? voteLightly(until: start + duration) : []
         let count = try await runCallers(for: duration)
         let seconds = (ContinuousClock.now - start) / .seconds(1)
+        let time = processorMicroseconds() - startTime
+        let times = try await lightTimes.sorted()
 
         let counted = try await leader.read { $0.counts.values.reduce(0, +) }
-        guard counted == warmUpCount + count else {
-            throw WrongCount(acknowledged: warmUpCount + count, counted: counted)
-        }
-        let report = Report(commandsPerSecond: Double(count) / seconds, count: count)
+        let acknowledged = earlierCount + count + times.count
+        guard counted == acknowledged else { throw WrongCount(acknowledged: acknowledged, counted: counted) }
+        let report = Report(
+            commandsPerSecond: Double(count) / seconds, count: count, cpuMicroseconds: time / Double(count),
+            lightP99Milliseconds: times.isEmpty ? nil : times[times.count * 99 / 100] / .milliseconds(1))
         printAtOnce(String(decoding: try JSONEncoder().encode(report), as: UTF8.self))
+    }
+
+    /// Votes once for each of many names, which take 100 bytes each in a snapshot. Returns their number.
+    private func fillState() async throws -> Int {
+        let count = settings.stateMegabytes * 10_000
+        for first in stride(from: 0, to: count, by: 1000) {
+            let votes = (first..<first + 1000).map {
+                Counter.vote(name: "\($0)".padding(toLength: 97, withPad: "-", startingAt: 0), note: "")
+            }
+            for result in await leader.propose(all: votes) { _ = try result.get() }
+        }
+        return count
     }
 
     /// Returns the number of votes of all callers.
@@ -62,23 +82,52 @@ struct Load<Counter: VoteCounter> {
     private func vote(as caller: Int, until end: ContinuousClock.Instant) async throws -> Int {
         let node = settings.spread ? nodes[caller % nodes.count] : leader
         let vote = Counter.vote(name: "name-\(caller)", note: note)
-        var options = ProposalOptions()
-        if settings.tuning == 0 {
-            options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
-        }
-        var session: SessionNumbers?
-        if settings.sessions {
-            session = SessionNumbers(try await leader.sessions.register())
-        }
-
+        var session = try await newSession()
         var count = 0
         while ContinuousClock.now < end {
-            options.session = session?.next()
-            _ = try await node.propose(vote, options: options)
-            if let request = options.session { session?.answered(request.sequence) }
+            try await cast(vote, at: node, in: &session)
             count += 1
         }
         return count
+    }
+
+    /// Returns the time of each call.
+    private func voteLightly(until end: ContinuousClock.Instant) async throws -> [Duration] {
+        var session = try await newSession()
+        var times: [Duration] = []
+        while ContinuousClock.now < end {
+            let start = ContinuousClock.now
+            try await cast(Counter.vote(name: "light", note: ""), at: leader, in: &session)
+            times.append(.now - start)
+            try await Task.sleep(for: .milliseconds(5))
+        }
+        return times
+    }
+
+    private func newSession() async throws -> SessionNumbers? {
+        settings.call == .session ? SessionNumbers(try await leader.sessions.register()) : nil
+    }
+
+    @inline(__always)
+    private func cast(_ vote: Counter.Command, at node: RaftNode<Counter>, in session: inout SessionNumbers?)
+        async throws
+    {
+        if settings.tuning > 0 {
+            _ = try await node.propose(vote)
+        } else if settings.call == .write {
+            try await node.write(vote)
+        } else {
+            var options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
+            options.session = session?.next()
+            _ = try await node.propose(vote, options: options)
+            if let request = options.session { session?.answered(request.sequence) }
+        }
+    }
+
+    private func processorMicroseconds() -> Double {
+        var time = timespec()
+        clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
+        return Double(time.tv_sec) * 1e6 + Double(time.tv_nsec) / 1e3
     }
 
     private func printAtOnce(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }

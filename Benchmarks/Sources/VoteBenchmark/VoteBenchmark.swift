@@ -5,6 +5,8 @@ internal import RaftRuntime
 /// The program `vote-benchmark`. It has the options and the output of the programs in the folder `Peers`.
 @main
 struct VoteBenchmark: AsyncParsableCommand {
+    enum Call: String, CaseIterable, ExpressibleByArgument { case write, propose, session }
+
     static let configuration = CommandConfiguration(
         commandName: "vote-benchmark",
         abstract: "Measure the vote counter of docs/library/tutorial.md.",
@@ -24,7 +26,11 @@ struct VoteBenchmark: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The duration of the measurement.", valueName: "s")) var seconds = 3.0
     @Option(help: ArgumentHelp("The size of each vote's note.", valueName: "bytes")) var valueSize = 16
     @Flag(help: "Put a third of the callers at each node, instead of all at the leader.") var spread = false
-    @Flag(help: "Give each caller a session.") var sessions = false
+    @Option(help: "How callers vote: `write`, or `propose` with a timeout and forwarding, or that in a `session` each.")
+    var call = Call.write
+    @Flag(help: "Add a caller that votes every 5 ms, and report the p99 of its calls.") var lightCaller = false
+    @Option(help: ArgumentHelp("First vote for other names, until a snapshot has this size.", valueName: "n"))
+    var stateMegabytes = 0
     @Option(help: ArgumentHelp("The number of tuning steps.", valueName: "n")) var tuning = 0
     @Option(help: ArgumentHelp("A new directory for the nodes, on a real disk.", valueName: "dir")) var data: String
     @Option(help: ArgumentHelp("The nodes listen on the three ports above this one.", valueName: "n")) var port = 28140
@@ -37,8 +43,11 @@ struct VoteBenchmark: AsyncParsableCommand {
         }
         guard (0...3).contains(tuning) else { throw ValidationError("--tuning \(tuning): 0 to 3") }
         guard (1...65_532).contains(port) else { throw ValidationError("--port \(port): 1 to 65532") }
-        if tuning > 0, spread || sessions {
-            throw ValidationError("--tuning proposes without options; omit --spread and --sessions")
+        guard (0...1000).contains(stateMegabytes) else {
+            throw ValidationError("--state-megabytes \(stateMegabytes): 0 to 1000")
+        }
+        if tuning > 0, spread || call == .session {
+            throw ValidationError("--tuning proposes without options; omit --spread and --call")
         }
     }
 
