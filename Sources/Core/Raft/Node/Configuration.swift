@@ -103,7 +103,7 @@ public struct Configuration: Sendable {
     /// `docs/operations/threat-model.md`.
     public var compressesForDistantMembers = true
     /// Whether a node or host without data joins a drill, and no other cluster. Otherwise it never joins a drill. Never
-    /// set it in production. See `docs/operations/backup.md`.
+    /// set it in production. See `docs/operations/disaster.md`.
     public var joinsDrill = false
     /// Whether effects run in a drill, too. Otherwise they wait there, because they would call production systems.
     public var performsEffectsInDrill = false
