@@ -111,6 +111,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
     public var description: String { message }
 }
 
-extension RaftClientError: RolloutError {
+extension RaftClientError: CallFailure {
     package var needsUpgrade: Bool { reason == .node(.unsupportedByMembers) }
+    package var isHeld: Bool { reason == .held }
 }

@@ -1,3 +1,4 @@
+import Raft
 import RaftSimulation
 import TestSupport
 import Testing
@@ -85,13 +86,17 @@ struct GivingUpTests {
         #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
     }
 
-    @Test("A call of the handler that has to wait for a rollout uses up no attempt")
-    func refusedDuringRollout() throws {
+    @Test(
+        "A call of the handler that has to wait for a rollout or a hold uses up no attempt",
+        arguments: [
+            RaftError(.unsupportedByMembers, "it is new"), RaftError(.invalidConfiguration, "it is held", isHeld: true),
+        ])
+    func refusedForNow(refusal: RaftError) throws {
         let cluster = try TestCluster(Post.self)
         var attemptCount = 0
         cluster.onEffect(of: Outbox.self) { _, _, _ in
             attemptCount += 1
-            guard attemptCount > 4 else { throw RaftError(.unsupportedByMembers, "the message is new") }
+            guard attemptCount > 4 else { throw refusal }
             throw Bounce()
         }
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")

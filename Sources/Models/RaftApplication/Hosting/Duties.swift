@@ -392,8 +392,8 @@ final class Duties<Machine: Application>: Sendable {
 
     private func ended(_ attempt: DutyRules.Attempt, in term: Term, _ error: (any Error)?) {
         let (now, failure) = (loop.now, error.map { "\($0)" })
-        // The handler's own call has to wait for a rollout. Its work outside may have succeeded.
-        let isExcused = (error as? any RolloutError)?.needsUpgrade == true
+        // The handler's own call has to wait for a rollout or a hold. Its work outside may have succeeded.
+        let isExcused = (error as? any CallFailure).map { $0.needsUpgrade || $0.isHeld } ?? false
         let pause = state.withLock { state -> Duration? in
             guard state.term == term,
                 let pause = state.rules?.ended(attempt, failure: failure, isExcused: isExcused, now: now)

@@ -158,7 +158,7 @@ package struct ProgramProcess: Sendable {
         var pause = Duration.seconds(1)
         while true {
             do { return try await served.work() } catch {
-                guard (error as? any RolloutError)?.needsUpgrade == true else { throw error }
+                guard (error as? any CallFailure)?.needsUpgrade == true else { throw error }
                 logger.warning("run(on:) waits for the rollout, and begins again in \(pause): \(error)")
             }
             try await Task.sleep(for: pause)
