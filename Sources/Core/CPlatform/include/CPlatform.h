@@ -65,11 +65,8 @@ int64_t raft_thread_reads(void);
 /// How much the calling thread has written to files, also through mappings; 0 without RAFT_WRITE_BACK.
 int64_t raft_thread_written_bytes(void);
 
-/// The values are those of libdispatch's global queues.
-typedef enum { RAFT_POOL_LOW = -2, RAFT_POOL_MEDIUM = 0, RAFT_POOL_HIGH = 2 } raft_pool_priority;
-
-/// Calls `work` on one of the threads that run Swift's default pool, after at least this time.
-void raft_run_on_pool(raft_pool_priority priority, long nanoseconds, void *context, void (*work)(void *));
+/// Calls `work` on one of the threads that run Swift's default pool.
+void raft_run_on_pool(void *context, void (*work)(void *));
 
 /// Tells the processor that this thread only waits, so that another thread on the same core runs at full speed.
 static inline void raft_pause(void) {

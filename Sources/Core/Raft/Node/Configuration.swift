@@ -52,12 +52,9 @@ public struct Configuration: Sendable {
     /// run, or its program does not fit the last one. Members whose snapshots cover the changed entries keep the
     /// earlier state. `docs/reference/safeguards.md` describes these checks.
     public var acceptsChangedReplay = false
-    /// Whether tasks that wait for ``RaftNode/propose(_:options:)`` are resumed in batches. Otherwise each task waits
-    /// with an ordinary continuation. The setting has no effect on applications.
-    ///
-    /// Batches are several times faster with many tasks, but rely on details of Swift's runtime. So the default is true
-    /// only with a tested compiler, which is Swift 6.3 on Linux.
-    public var usesFastPath = isCompilerTested
+    /// Whether the commands that tasks pass to ``RaftNode/propose(_:options:)`` one after another go through the node as one
+    /// batch, which is much faster with many tasks. The setting has no effect on `write`, or on applications.
+    public var usesFastPath = true
     var versions: SupportedVersions {
         SupportedVersions(cluster: environment.supportedVersion, application: applicationVersion)
     }

@@ -10,7 +10,7 @@ extension RaftNode {
     ///   - ``RaftError/Code/corrupt``: the command cannot be decoded from its own encoding. It had no effect.
     ///   - ``RaftError/Code/unsupportedByMembers``: some member may be unable to apply it. It had no effect.
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/cancelled``: the command may have been applied; see
-    ///     ``RaftError/outcome``. On the fast path, a task that is cancelled while it waits may take 20 ms to notice.
+    ///     ``RaftError/outcome``.
     ///   - For a timeout, ``RaftError/Code/deadlineExceeded``. For a term, ``RaftError/Code/leaderChanged``. For forwarding,
     ///     ``RaftError/Code/notAuthorized``. For a session, ``RaftError/Code/sessionExpired`` and
     ///     ``RaftError/Code/replyDropped``: this attempt was not applied, but an earlier one may have been.

@@ -118,12 +118,11 @@ extension RaftNode {
     package func written(
         _ command: Machine.Command, _ timeout: Duration, entry: AppliedEntry? = nil
     ) async throws(RaftError) -> Machine.Output {
-        let slot = PendingCallSlot()
-        let reply: EncodedReply = try await waiting(slot) { done in
-            if let call = beginWrite(command, timeout: timeout, entry: entry, completion: done) { slot.set(call) }
-        }
+        try checkCancellation()
+        let write = try beginWrite(command, timeout: timeout, entry: entry)
+        await write.untilEnded()
         // The program's decoder runs in the caller's task, where it delays nobody else.
-        return try output(in: reply)
+        return try output(in: reply(to: write))
     }
 
     /// `writeWithID` for any type of output.
@@ -147,8 +146,12 @@ extension RaftNode {
         completion: @escaping @Sendable (Result<(output: Machine.Output, id: LogID?), RaftError>) -> Void
     ) {
         let entry = wantsID ? AppliedEntry() : nil
-        _ = beginWrite(command, timeout: timeout, entry: entry) { [self] result in
-            completion(Result { () throws(RaftError) in (try output(in: result.get()), entry?.id) })
+        do {
+            _ = try beginWrite(command, timeout: timeout, entry: entry) { [self] write in
+                completion(Result { () throws(RaftError) in (try output(in: reply(to: write)), entry?.id) })
+            }
+        } catch {
+            completion(.failure(error))
         }
     }
 

@@ -19,6 +19,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
+    let batchHold: BatchHold
     let logger: Logger
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
@@ -97,6 +98,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         readCounter = configuration.environment.callCounters?.reads
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
+        batchHold = BatchHold(loop: loops.loop)
         self.bootstrap = bootstrap
         mailbox = MessageQueue<Message>(loop: loops.loop, maximumCount: configuration.maximumWaitingCalls)
         let reader = LogReader(store: store, loop: loops.reads)

@@ -2,11 +2,7 @@ import Testing
 
 /// Runs each test twice: with the fast path for tasks, and with the ordinary one.
 struct BothPaths: SuiteTrait, TestTrait, TestScoping {
-    #if os(Linux)
-        private static let paths = [true, false]
-    #else
-        private static let paths = [false]  // See TestedCompilers.swift.
-    #endif
+    private static let paths = [true, false]
 
     /// What the nodes of the current test use.
     @TaskLocal static var usesFastPath = paths[0]

@@ -106,9 +106,10 @@ final class Deadlines: Sendable {
     ///
     /// - Parameters:
     ///   - timeout: The time from now; zero or less means almost immediately. Nil sets no deadline.
+    ///   - start: When the timeout has begun, if that was before now.
     ///   - text: What did not happen, for the error message, such as "there was no result".
     func add(
-        _ call: PendingCall, within timeout: Duration?, _ text: StaticString,
+        _ call: PendingCall, within timeout: Duration?, since start: Instant? = nil, _ text: StaticString,
         outcome: RaftError.Outcome = .nothingHappened
     ) {
         guard let timeout, !call.isSettled else { return }
@@ -122,7 +123,7 @@ final class Deadlines: Sendable {
             state.number += 1
             state.insert(
                 Entry(
-                    due: now + delay, number: state.number, call: call, text: text, timeout: timeout,
+                    due: (start ?? now) + delay, number: state.number, call: call, text: text, timeout: timeout,
                     outcome: outcome))
             return state.arm(at: now)
         }

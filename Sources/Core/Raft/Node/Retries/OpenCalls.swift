@@ -15,9 +15,9 @@ final class OpenCalls: Sendable {
         }
     }
 
-    func end() {
+    func end(count: Int = 1) {
         let isLast = state.withLock { state in
-            state.count -= 1
+            state.count -= count
             return state.count == 0 && state.isClosed
         }
         if isLast { release() }

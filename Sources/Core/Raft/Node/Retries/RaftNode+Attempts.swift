@@ -23,36 +23,45 @@ struct WriteSchedule {
 }
 
 extension RaftNode {
-    /// Queues a command. `completion` is called once, on any thread.
+    /// Queues a command. Once the call has ended, pass it to ``reply(to:)``.
+    ///
+    /// - Parameter completion: called once, on any thread, unless this method throws. Nil for a task.
+    @inline(__always)
     func beginWrite(
         _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?,
-        completion: @escaping @Sendable (Result<EncodedReply, RaftError>) -> Void
-    ) -> PendingCall? {
+        completion: (@Sendable (QueuedWrite) -> Void)? = nil
+    ) throws(RaftError) -> QueuedWrite {
         let write: QueuedWrite
+        let now = loop.now
         do throws(RaftError) {
-            write = QueuedWrite(try encodedWrite(command), deadline: loop.now + timeout.bounded, entry: entry)
+            write = QueuedWrite(try encodedWrite(command), deadline: now + timeout.bounded, openCalls: openCalls)
             // Each attempt checks the version, which may rise meanwhile.
             try check(timeout: timeout, requiredVersion: 0)
             guard openCalls.begin() else { throw stopped }
         } catch {
             writeCounter?.fail(error)
-            completion(.failure(error))
-            return nil
+            throw error
         }
-        let call = PendingWrite { [writes, openCalls] result in
-            completion(result.mapError { error in writes.withLock { _ in write.finalError(error) } })
-            openCalls.end()
-        }
-        call.count(in: writeCounter)
-        write.call = call
+        write.count(in: writeCounter)
+        if let entry { write.entry = entry }
+        if let completion { write.completion = completion }
         let (hasEnded, needsLook) = writes.withLock { schedule in
             if !schedule.hasEnded { schedule.queue.add(write) }
             return (schedule.hasEnded, schedule.needsLook())
         }
-        if hasEnded { call.fail(stopped) }
-        if needsLook { postLook() }
-        deadlines.add(call, within: timeout, "there was no result")
-        return call
+        if hasEnded { write.fail(stopped) }
+        if needsLook { batchHold.hold { [self] in postLook() } }
+        deadlines.add(write, within: timeout, since: now, "there was no result")
+        return write
+    }
+
+    /// Call it once, when the write has ended.
+    func reply(to write: QueuedWrite) -> EncodedReply {
+        if let reply = write.reply {
+            batchHold.noteContinued()
+            return reply
+        }
+        return .failure(writes.withLock { _ in write.finalError(write.ownError ?? stopped) })
     }
 
     private func encodedWrite(_ command: Machine.Command) throws(RaftError) -> EncodedCommand {
@@ -74,7 +83,7 @@ extension RaftNode {
                 schedule.hasEnded = true
                 return schedule.queue.takeAll()
             }
-            for write in left { write.call?.fail(stopped) }
+            for write in left { write.fail(stopped) }
         }
     }
 
@@ -89,21 +98,22 @@ extension RaftNode {
         writes.withLock { $0.isPosted = false }
         if let obstacle {
             guard isRemoved else { return continueWrites(afterPause: true) { $0.hold(because: obstacle) } }
-            for write in writes.withLock({ $0.queue.takeAll() }) { write.call?.fail(obstacle) }
+            for write in writes.withLock({ $0.queue.takeAll() }) { write.fail(obstacle) }
             return
         }
         let inSessions = hasSessions(at: version)
-        let (ready, commands, registers) = writes.withLock { schedule in
-            let (ready, registers) = schedule.queue.takeReady(inSessions: inSessions, now: loop.now)
-            return (ready, ready.map(\.command), registers)
+        let (ready, commands, registrationCount) = writes.withLock { schedule in
+            let (ready, registrationCount) = schedule.queue.takeReady(inSessions: inSessions, now: loop.now)
+            return (ready, ready.map { $0.command }, registrationCount)
         }
-        if registers { register() }
+        for _ in 0..<registrationCount { register() }
         // A batch is answered as a whole, so a large one would hold back its first replies.
         let limit = groupLimits(for: ProposalOptions(forwarding: .toLeader())).count
         var start = 0
         while start < ready.count {
             let most = min(start + limit, ready.count)
             let end = max(start + 1, ready[start..<most].firstIndex { $0.entry != nil } ?? most)
+            if end - start == ready.count { return attempt(ready, commands) }
             attempt(Array(ready[start..<end]), Array(commands[start..<end]))
             start = end
         }
@@ -138,7 +148,7 @@ extension RaftNode {
                     queue.hold(because: error)
                 }
             }
-            if let error = result.failure { for write in failed { write.call?.fail(error) } }
+            if let error = result.failure { for write in failed { write.fail(error) } }
         }
     }
 
@@ -156,26 +166,32 @@ extension RaftNode {
     // MARK: Answers
 
     private func note(_ replies: [EncodedReply], to batch: [QueuedWrite]) {
-        let failures = replies.map { reply -> (error: RaftError, isTemporary: Bool)? in
-            if case .failure(let error) = reply { (error, isTemporary(error)) } else { nil }
+        var failures: [(write: QueuedWrite, error: RaftError, isTemporary: Bool)] = []
+        for at in batch.indices {
+            if case .failure(let error) = replies[at] { failures.append((batch[at], error, isTemporary(error))) }
         }
         var ended: [(write: QueuedWrite, error: RaftError)] = []
-        continueWrites(afterPause: failures.contains { $0?.isTemporary == true }) { queue in
+        continueWrites(afterPause: failures.contains { $0.isTemporary }) { queue in
             let now = loop.now
-            for (at, write) in batch.enumerated() {
-                guard let failure = failures[at] else {
-                    let byteCount = if case .stored(let bytes) = replies[at] { bytes.count } else { 0 }
-                    queue.noteSuccess(of: write, replyBytes: byteCount, now: now)
-                    continue
+            for at in batch.indices {
+                switch replies[at] {
+                case .stored(let bytes): queue.noteSuccess(of: batch[at], replyBytes: bytes.count, now: now)
+                case .unencoded: queue.noteSuccess(of: batch[at], replyBytes: 0, now: now)
+                case .failure: break
                 }
-                guard let error = queue.note(failure.error, of: write, isTemporary: failure.isTemporary) else {
-                    continue
-                }
-                ended.append((write, error))
+            }
+            for (write, error, isTemporary) in failures {
+                if let last = queue.note(error, of: write, isTemporary: isTemporary) { ended.append((write, last)) }
             }
         }
-        for at in batch.indices where failures[at] == nil { batch[at].call?.succeed(replies[at]) }
-        for (write, error) in ended { write.call?.fail(error) }
+        batchHold.noteAnswered(batch.count - failures.count)
+        var answeredCount = 0
+        for at in batch.indices {
+            if case .failure = replies[at] { continue }
+            if batch[at].succeed(replies[at]) { answeredCount += 1 } else { batchHold.noteContinued() }
+        }
+        if answeredCount > 0 { openCalls.end(count: answeredCount) }
+        for (write, error) in ended { write.fail(error) }
     }
 
     private func isTemporary(_ error: RaftError) -> Bool {
@@ -198,7 +214,7 @@ extension RaftNode {
             if afterPause, schedule.queue.hasWork { pause = schedule.pause.begin(now: loop.now) }
             needsLook = schedule.needsLook()
         }
-        for write in left { write.call?.fail(stopped) }
+        for write in left { write.fail(stopped) }
         if needsLook { postLook() }
         guard let pause else { return }
         let resume = Block { [self] in

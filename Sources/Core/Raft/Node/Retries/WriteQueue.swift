@@ -15,7 +15,8 @@ struct WriteQueue {
     }
 
     private var sessions: SessionPool
-    private var uses: [SessionID: SessionUse] = [:]
+    /// One for each of the sessions, in their order.
+    private var uses: [SessionUse] = []
     private var waiting: Deque<QueuedWrite> = []
     /// Open commands between two attempts.
     private var refused: [QueuedWrite] = []
@@ -23,7 +24,7 @@ struct WriteQueue {
     private var openBytes = 0
     /// The size of the largest recent replies.
     private var replySize = 0
-    private var isRegistering = false
+    private var registeringCount = 0
     private var random: RandomSource
 
     /// The cluster keeps the replies of open commands, and ends sessions that keep too much.
@@ -31,11 +32,12 @@ struct WriteQueue {
     private let maximumCount: Int
     private let maximumBytes: Int
     private let maximumSessions: Int
+    private let perSession: Int
     private let sessionTimeout: Duration
     private let ownReplyBytes: Int
 
     init(_ settings: Configuration, seed: UInt64) {
-        let perSession = max(1, min(ClientSession.capacity, settings.maximumSessionReplies / 2))
+        perSession = max(1, min(ClientSession.capacity, settings.maximumSessionReplies / 2))
         sessions = SessionPool(maximumOpen: perSession)
         random = RandomSource(seed: seed)
         maximumCount = min(settings.maximumForwardedCalls, settings.maximumWaitingCalls)
@@ -53,28 +55,37 @@ struct WriteQueue {
 
     // MARK: Sending
 
-    /// Returns the commands to send now, and whether to register a session for those that stay.
-    mutating func takeReady(inSessions: Bool, now: Instant) -> (writes: [QueuedWrite], registers: Bool) {
+    /// Returns the commands to send now, and how many sessions to register for those that stay.
+    mutating func takeReady(inSessions: Bool, now: Instant) -> (writes: [QueuedWrite], registrationCount: Int) {
         var ready = takeRefused()
         if !waiting.isEmpty { forgetIdleSessions(now: now) }
-        var registers = false
+        ready.reserveCapacity(ready.count + min(waiting.count, maximumCount))
+        var registrationCount = 0
         while let write = waiting.first {
             if !write.isSettled {
-                guard hasRoom(for: write) else { break }
-                write.command.session = inSessions ? sessions.next() : nil
-                if inSessions, write.command.session == nil {
-                    registers = !isRegistering && sessions.sessions.count < maximumSessions
+                let size = Self.size(of: write)
+                guard hasRoom(forBytes: size) else { break }
+                let request = inSessions ? sessions.next() : nil
+                if inSessions, request == nil {
+                    registrationCount = missingSessionCount
                     break
                 }
+                write.command.session = request
                 openCount += 1
-                openBytes += Self.size(of: write)
+                openBytes += size
                 ready.append(write)
             }
             waiting.removeFirst()
         }
-        if registers { isRegistering = true }
+        registeringCount += registrationCount
         for write in ready { write.isUnderWay = true }
-        return (ready, registers)
+        return (ready, registrationCount)
+    }
+
+    /// All are registered at once, because each takes two round trips from a distant follower.
+    private var missingSessionCount: Int {
+        let wanted = (waiting.count + perSession - 1) / perSession
+        return max(min(wanted, maximumSessions - sessions.sessions.count) - registeringCount, 0)
     }
 
     /// Returns the refused commands whose callers still wait, and closes the others.
@@ -86,26 +97,26 @@ struct WriteQueue {
         return awaited
     }
 
-    private func hasRoom(for write: QueuedWrite) -> Bool {
+    private func hasRoom(forBytes size: Int) -> Bool {
         openCount == 0
-            || openCount < maximumCount && openBytes + Self.size(of: write) <= maximumBytes
+            || openCount < maximumCount && openBytes + size <= maximumBytes
                 && (openCount + 1) * replySize <= Self.maximumReplyBytes
     }
 
     /// Gives no more commands to sessions that the cluster may end soon. If the first attempt at such a command were lost,
     /// nobody could tell whether the session had ended before it.
     private mutating func forgetIdleSessions(now: Instant) {
-        for id in sessions.sessions.map(\.id) {
-            guard let use = uses[id] else { continue }
+        for (at, use) in uses.enumerated().reversed() {
             let borrows = use.replyBytes > ownReplyBytes
             let lifetime = borrows ? min(sessionTimeout, SharedReplyBudget.silenceLimit) : sessionTimeout
-            if now - use.answeredAt > lifetime / 2 { forget(id) }
+            if now - use.answeredAt > lifetime / 2 { forget(sessions.sessions[at].id) }
         }
     }
 
     private mutating func forget(_ session: SessionID) {
+        guard let at = sessions.position(of: session) else { return }
         sessions.forget(session)
-        uses[session] = nil
+        uses.remove(at: at)
     }
 
     /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
@@ -125,9 +136,9 @@ struct WriteQueue {
 
     mutating func noteSuccess(of write: QueuedWrite, replyBytes: Int, now: Instant) {
         replySize = max(replyBytes, replySize - replySize / 16)
-        if let request = write.command.session, let use = uses[request.session] {
-            let earlier = request.lowestUnanswered == request.sequence ? 0 : use.replyBytes
-            uses[request.session] = SessionUse(answeredAt: now, replyBytes: earlier &+ replyBytes)
+        if let request = write.command.session, let at = sessions.position(of: request.session) {
+            let earlier = request.lowestUnanswered == request.sequence ? 0 : uses[at].replyBytes
+            uses[at] = SessionUse(answeredAt: now, replyBytes: earlier &+ replyBytes)
         }
         // It stays under way for a caller that gives up at this moment.
         close(write)
@@ -155,14 +166,15 @@ struct WriteQueue {
         return nil
     }
 
-    /// Ends the registration that ``takeReady(inSessions:now:)`` has asked for.
+    /// Ends a registration that ``takeReady(inSessions:now:)`` has asked for.
     ///
     /// - Parameter session: nil if it has failed.
     mutating func noteRegistration(of session: SessionID?, now: Instant) {
-        isRegistering = false
+        registeringCount = max(registeringCount - 1, 0)
         guard let session else { return }
+        forget(session)
         sessions.add(session, random: Double(random.next() >> 11) * 0x1p-53)
-        uses[session] = SessionUse(answeredAt: now)
+        uses.append(SessionUse(answeredAt: now))
     }
 
     private mutating func close(_ write: QueuedWrite) {

@@ -36,7 +36,7 @@ public final class LoopTaskExecutor: TaskExecutor {
 
         func loopEnded() {
             if isMoved.exchange(true, ordering: .relaxed) { return }
-            raft_run_on_pool(RAFT_POOL_MEDIUM, 0, Unmanaged.passRetained(self).toOpaque()) { context in
+            raft_run_on_pool(Unmanaged.passRetained(self).toOpaque()) { context in
                 context.map { Unmanaged<Step>.fromOpaque($0) }?.takeRetainedValue().activate()
             }
         }

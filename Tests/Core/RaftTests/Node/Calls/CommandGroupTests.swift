@@ -7,14 +7,14 @@ import Testing
 struct CommandGroupTests {
     /// A group with a call for each text, and a command for each of its letters.
     private struct Stage {
-        let group = TypedGroup<Int>(ProposalOptions(), queue: nil)
+        let group = TypedGroup<Int>(ProposalOptions())
         let pending: TypedGroup<Int>.Call
         var calls: [GroupedCall] = []
 
         init(_ texts: [String]) {
             pending = .init(group)
             for text in texts {
-                calls.append(GroupedCall(count: text.count, queue: nil))
+                calls.append(GroupedCall(count: text.count))
                 group.add(Array(text.utf8), splits: Array(1..<text.count), for: calls[calls.count - 1], timeout: nil)
             }
         }
@@ -119,7 +119,7 @@ struct CommandGroupTests {
     @Test("A call that fails by itself keeps its error, and the others get their outputs")
     func ownError() {
         let stage = Stage(["a", "b"])
-        stage.calls[0].makeDeadline().fail(RaftError(.deadlineExceeded, "late"))
+        stage.calls[0].fail(RaftError(.deadlineExceeded, "late"))
         #expect(stage.ended == [true, false] && stage.calls[0].error.code == .deadlineExceeded)
         for output in [1, 2] { stage.pending.succeed(output) }
         #expect(stage.ended == [true, true] && stage.outputs == [1, 2])

@@ -105,11 +105,11 @@ struct GroupedOptionsTests {
             ProposalOptions(forwarding: .toLeader(for: elsewhere)),
         ]
         for (first, options) in distinct.enumerated() {
-            let group = TypedGroup<Int64>(options, queue: nil)
+            let group = TypedGroup<Int64>(options)
             for (second, var other) in distinct.enumerated() {
                 other.timeout = .seconds(1)
                 other.session?.sequence = 2
-                #expect(group.matches(other, queue: nil) == (first == second))
+                #expect(group.matches(other) == (first == second))
             }
         }
     }
@@ -119,8 +119,8 @@ struct GroupedOptionsTests {
         final class Output: Sendable {}
         weak var released: Output?
         do {
-            let group = TypedGroup<Output>(ProposalOptions(), queue: nil)
-            for _ in 0..<3 { group.add([1], splits: [], for: GroupedCall(count: 1, queue: nil), timeout: nil) }
+            let group = TypedGroup<Output>(ProposalOptions())
+            for _ in 0..<3 { group.add([1], splits: [], for: GroupedCall(count: 1), timeout: nil) }
             let (call, output) = (TypedGroup<Output>.Call(group), Output())
             released = output
             call.succeed(output)

@@ -151,8 +151,8 @@ struct ForwarderTests {
     @Test("A group of tasks stops counting towards the limits when its last caller is cancelled")
     func cancelledGroup() {
         let stage = ForwardStage { $0.maximumForwardedCalls = 2 }
-        let group = TypedGroup<UInt64>(ProposalOptions(forwarding: .toLeader()), queue: nil)
-        let callers = (0..<2).map { _ in GroupedCall(count: 1, queue: nil) }
+        let group = TypedGroup<UInt64>(ProposalOptions(forwarding: .toLeader()))
+        let callers = (0..<2).map { _ in GroupedCall(count: 1) }
         for caller in callers { group.add([1], splits: [], for: caller, timeout: nil) }
         let proposal = Proposal(
             payload: [], call: TypedGroup<UInt64>.Call(group), forward: ForwardCall(nil, deadline: nil) { _, _ in },

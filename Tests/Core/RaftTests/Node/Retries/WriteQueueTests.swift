@@ -18,21 +18,19 @@ struct WriteQueueTests {
         queue.noteRegistration(of: SessionID(7), now: .zero)
         let writes = (0..<count).map { _ in
             let command = EncodedCommand(Array(repeating: 0, count: bytes), requiredVersion: 0, session: nil)
-            let write = QueuedWrite(command, deadline: .zero, entry: nil)
-            write.call = PendingWrite { _ in }
-            return write
+            return QueuedWrite(command, deadline: .zero)
         }
         for write in writes { queue.add(write) }
         return (queue, writes)
     }
 
-    @Test("A burst fills its session, asks once for another, and waits")
+    @Test("A burst fills its session, asks once for all others that it needs, and waits")
     func burst() {
         var (queue, _) = queue(of: 300)
         let first = queue.takeReady(inSessions: true, now: .zero)
-        #expect(first.writes.count == ClientSession.capacity && first.registers)
+        #expect(first.writes.count == ClientSession.capacity && first.registrationCount == 4)
         let second = queue.takeReady(inSessions: true, now: .zero)
-        #expect(second.writes.isEmpty && !second.registers)
+        #expect(second.writes.isEmpty && second.registrationCount == 0)
         queue.noteRegistration(of: SessionID(9), now: .zero)
         #expect(
             queue.takeReady(inSessions: true, now: .zero).writes.allSatisfy {
@@ -95,7 +93,7 @@ struct WriteQueueTests {
         #expect(queue.note(Self.expired, of: writes[0], isTemporary: false)?.code == .sessionExpired)
         #expect(queue.note(Self.expired, of: writes[1], isTemporary: false) == nil)
         #expect(writes[1].finalError(Self.refused).outcome == .nothingHappened)
-        #expect(queue.takeReady(inSessions: true, now: .zero).registers)
+        #expect(queue.takeReady(inSessions: true, now: .zero).registrationCount == 1)
         queue.noteRegistration(of: SessionID(9), now: .zero)
         #expect(queue.takeReady(inSessions: true, now: .zero).writes.map(\.command.session?.session) == [SessionID(9)])
     }
@@ -110,7 +108,7 @@ struct WriteQueueTests {
             let answeredAt = Instant.zero + .seconds(100)
             queue.noteSuccess(of: writes[0], replyBytes: replyBytes, now: answeredAt)
             let next = queue.takeReady(inSessions: true, now: answeredAt + .seconds(seconds + (isLate ? 1 : 0)))
-            #expect(next.registers == isLate && next.writes.isEmpty == isLate)
+            #expect((next.registrationCount == 1) == isLate && next.writes.isEmpty == isLate)
         }
     }
 
@@ -128,7 +126,7 @@ struct WriteQueueTests {
         var (queue, writes) = queue(of: 3) { $0.maximumForwardedCalls = 1 }
         _ = queue.takeReady(inSessions: true, now: .zero)
         _ = queue.note(Self.refused, of: writes[0], isTemporary: true)
-        for write in writes[..<2] { write.call?.fail(Self.refused) }
+        for write in writes[..<2] { write.fail(Self.refused) }
         #expect(queue.takeReady(inSessions: true, now: .zero).writes.first === writes[2])
     }
 

@@ -64,7 +64,7 @@ struct MailboxTests {
         }
         return offer == .accepted ? isNew : nil
     }
-    private let joinable = CommandGroup(ProposalOptions(), queue: nil)
+    private let joinable = CommandGroup(ProposalOptions())
 
     @Test("A group is held back until a flush. Results of the node overtake it, and other callers do not")
     func heldBack() {

@@ -46,8 +46,9 @@ class CommandGroup: @unchecked Sendable {
     private let forwarding: Forwarding
     /// The longest timeout of its commands; nil if one of them has none.
     private(set) var timeout: Duration?
-    /// Continues the tasks; nil if they wait on continuations.
-    let queue: Unmanaged<AnsweredTasks>?
+    /// Nil if the first command has no timeout.
+    let deadline: GroupDeadline?
+    private let hold: BatchHold?
     /// The payloads, back to back.
     @exclusivity(unchecked) private var payloads: [UInt8] = []
     @exclusivity(unchecked) private var commands: [Command] = []
@@ -60,12 +61,13 @@ class CommandGroup: @unchecked Sendable {
     private let abandonedCount = Atomic(0)
 
     /// - Parameter options: those of the first command.
-    required init(_ options: ProposalOptions, queue: Unmanaged<AnsweredTasks>?) {
+    required init(_ options: ProposalOptions, deadline: GroupDeadline? = nil, hold: BatchHold? = nil) {
         kind = options.entryKind
         term = options.term
         forwarding = options.forwarding
         timeout = options.timeout
-        self.queue = queue
+        self.deadline = deadline
+        self.hold = hold
         commands.reserveCapacity(32)
     }
 
@@ -73,9 +75,8 @@ class CommandGroup: @unchecked Sendable {
     final var payloadBytes: Int { payloads.count }
 
     /// Whether the node would treat a command with these options like those of the group.
-    final func matches(_ options: ProposalOptions, queue: Unmanaged<AnsweredTasks>?) -> Bool {
-        self.queue?.toOpaque() == queue?.toOpaque() && kind == options.entryKind && term == options.term
-            && forwarding.isSame(as: options.forwarding)
+    final func matches(_ options: ProposalOptions) -> Bool {
+        kind == options.entryKind && term == options.term && forwarding.isSame(as: options.forwarding)
     }
 
     /// Adds the commands of one call.
@@ -83,6 +84,7 @@ class CommandGroup: @unchecked Sendable {
     /// - Parameter splits: Where each payload but the last one ends.
     final func add(_ more: [UInt8], splits: some Sequence<Int>, for call: GroupedCall, timeout: Duration?) {
         if let longest = self.timeout, timeout != longest { self.timeout = timeout.map { max($0, longest) } }
+        if let deadline, deadline.timeout == timeout { deadline.add(call) }
         call.group = self
         call.position = count
         let start = payloads.count
@@ -148,26 +150,13 @@ class CommandGroup: @unchecked Sendable {
     /// Whether none of its callers waits any more.
     final var isAbandoned: Bool { abandonedCount.load(ordering: .relaxed) == count }
 
-    /// Whether all calls have been handed on.
-    final var isFinished: Bool {
-        let progress = progress.load(ordering: .acquiring)
-        return progress > 0 && progress >= commands.count
-    }
-
-    /// Ends the parking of the tasks that have no answer yet, and returns their jobs. Call it when no more commands can
-    /// join, and under the lock of `queue`: without that lock their calls cannot be handed on, and so stay alive.
-    final func endParking() -> [UnownedJob] {
-        let first = min(progress.load(ordering: .acquiring), commands.count)
-        return commands[first...].compactMap { $0.call?.takeUnretainedValue().endParking() }
-    }
-
     private func finish(_ range: Range<Int>) {
         let calls = commands[range].lazy.compactMap(\.call)
-        guard let queue else {
-            // Without a queue no task is parked, so there is no job.
-            for call in calls { _ = call.takeRetainedValue().finish() }
-            return
+        hold?.noteAnswered(calls.count)
+        for reference in calls {
+            let call = reference.takeRetainedValue()
+            if call.claim() { call.end() } else { hold?.noteContinued() }
         }
-        queue.takeUnretainedValue().add(calls)
+        if range.upperBound == count { deadline?.cancel() }
     }
 }

@@ -41,11 +41,10 @@ extension RaftNode {
         try checkCancellation()
         // The other path refuses commands that are held.
         guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
-        let waitsSince = options.waitsForLeader && options.isForwarded ? loop.now : nil
-        let call = GroupedCall(count: 1, queue: AnsweredTasks.forNextCall())
+        let waitsForLeader = options.waitsForLeader && options.isForwarded
+        let call = GroupedCall(count: 1, since: options.timeout == nil ? .zero : loop.now)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
-        if options.timeout != nil { setDeadline(call.makeDeadline(), options) }
-        await call.untilEnded()
+        await untilEnded(call)
         let error: RaftError
         if let group = call.group, call.position < group.answeredCount {
             guard let refusal = group.refusal(at: call.position) else {
@@ -55,10 +54,16 @@ extension RaftNode {
         } else {
             error = call.error
         }
-        guard error.code == .notLeader, let waitsSince else { throw error }
+        guard error.code == .notLeader, waitsForLeader else { throw error }
         var rest = options
-        rest.timeout = options.timeout.map { $0.bounded - (loop.now - waitsSince) }
+        rest.timeout = options.timeout.map { $0.bounded - (loop.now - call.since) }
         return try await ownOutput(of: command, rest)
+    }
+
+    @inline(__always)
+    private func untilEnded(_ call: GroupedCall) async {
+        await call.untilEnded()
+        if call.ownError == nil { batchHold.noteContinued() }
     }
 
     /// Proposes commands in this order, and reports their results in the same order.
@@ -82,7 +87,7 @@ extension RaftNode {
         let start = writeCounter?.begin()
         var successCount = 0
         for call in offer(commands, options) {
-            await call.untilEnded()
+            await untilEnded(call)
             var answered = 0
             if let group = call.group {
                 let (outputs, first) = (unsafeDowncast(group, to: groupType), call.position)
@@ -99,7 +104,7 @@ extension RaftNode {
     /// Offers the commands in parts that fit into a group, so that the node works on the first while the others are
     /// encoded. Returns a call for each part, and for each command that cannot be proposed.
     private func offer(_ commands: [Machine.Command], _ options: ProposalOptions) -> BatchCalls {
-        let queue = usesFastPath ? AnsweredTasks.forNextCall() : nil
+        let since = options.timeout == nil ? .zero : loop.now
         let trace = trace(options)
         let holds = traps?.isHolding == true ? traps : nil
         let limits = groupLimits(for: options)
@@ -108,7 +113,7 @@ extension RaftNode {
             var (payloads, count): ([UInt8], Int) = ([], 0)
             func offerPart() {
                 guard count > 0 else { return }
-                let call = GroupedCall(count: count, queue: queue)
+                let call = GroupedCall(count: count, since: since)
                 offer(payloads, splits: Splits(rebasing: ends[..<(count - 1)]), call, options, trace: trace)
                 calls.append(call)
                 (payloads, count) = ([], 0)
@@ -129,15 +134,12 @@ extension RaftNode {
                     count += 1
                 } catch {
                     offerPart()
-                    let call = GroupedCall(count: 1, queue: queue)
+                    let call = GroupedCall(count: 1)
                     call.fail(error)
                     calls.append(call)
                 }
             }
             offerPart()
-        }
-        if options.timeout != nil {
-            for call in calls where !call.hasEnded { setDeadline(call.makeDeadline(), options) }
         }
         return calls
     }
@@ -149,13 +151,14 @@ extension RaftNode {
     ) {
         let limits = groupLimits(for: options)
         let (offer, isNew) = mailbox.offer(count: call.count) { group in
-            guard trace == nil, group.matches(options, queue: call.queue),
+            guard trace == nil, group.matches(options),
                 limits.allow(count: group.count + call.count, payloadBytes: group.payloadBytes + payloads.count)
             else { return false }
             group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             return true
         } orHoldBack: {
-            let group = groupType.init(options, queue: call.queue)
+            let deadline = options.timeout.map { GroupDeadline(timeout: $0, mailbox: mailbox, deadlines: deadlines) }
+            let group = groupType.init(options, deadline: deadline, hold: batchHold)
             group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             let pending = groupCallType.init(group)
             pending.trace = trace
@@ -165,8 +168,9 @@ extension RaftNode {
             return (.client(.propose(proposal)), trace == nil ? group : nil)
         }
         guard offer == .accepted else { return call.fail(error(for: offer)) }
-        if isNew, let group = call.group {
-            if let queue = call.queue { queue.takeUnretainedValue().adopt(group, in: mailbox) } else { mailbox.flush() }
-        }
+        let shared = call.group?.deadline
+        if isNew, let shared { setDeadline(shared, options) }
+        if shared?.timeout != options.timeout { setDeadline(call, options) }
+        if isNew { batchHold.hold { [mailbox] in mailbox.flush() } }
     }
 }
