@@ -54,6 +54,21 @@ struct SessionTable: Sendable, Equatable {
             return low
         }
 
+        /// Forgets the replies below `lowest`. Returns their number and their size.
+        fileprivate mutating func acknowledge(below lowest: UInt64) -> (count: Int, bytes: Int) {
+            guard lowest > self.lowest else { return (0, 0) }
+            self.lowest = lowest
+            let count = position(of: lowest)
+            guard count > 0 else { return (0, 0) }
+            var bytes = 0
+            for at in 0..<count {
+                if case .kept(let reply) = records[at].reply { bytes += reply.count }
+            }
+            records.removeFirst(count)
+            replyBytes -= bytes
+            return (count, bytes)
+        }
+
         fileprivate mutating func decide(_ sequence: UInt64, at id: LogID) -> Decision {
             guard sequence >= lowest else { return .refuse(.acknowledged(below: lowest)) }
             let position = position(of: sequence)
@@ -67,7 +82,11 @@ struct SessionTable: Sendable, Equatable {
         }
 
         /// Returns the numbers whose replies were dropped to make room; nil if this reply is not awaited.
-        fileprivate mutating func keep(_ reply: ArraySlice<UInt8>, of sequence: UInt64) -> [UInt64]? {
+        ///
+        /// - Parameter total: the size of the replies of all sessions, which changes with this one's.
+        fileprivate mutating func keep(_ reply: ArraySlice<UInt8>, of sequence: UInt64, total: inout Int) -> [UInt64]? {
+            total -= replyBytes
+            defer { total += replyBytes }
             let position = position(of: sequence)
             guard position < records.count, records[position].sequence == sequence,
                 case .pending = records[position].reply
@@ -236,19 +255,14 @@ struct SessionTable: Sendable, Equatable {
     private mutating func touch(_ id: SessionID, _ place: Place, _ lowest: UInt64, at index: LogIndex) {
         sessions.values[place].lastActive = index
         note(id)
-        guard lowest > sessions.values[place].lowest else { return }
-        sessions.values[place].lowest = lowest
-        let count = sessions.values[place].position(of: lowest)
-        guard count > 0 else { return }
-        var byteCount = 0
-        for record in sessions.values[place].records[..<count] {
-            note(id, record.sequence)
-            if case .kept(let bytes) = record.reply { byteCount += bytes.count }
+        if keepsChanges {
+            for record in sessions.values[place].records.prefix(while: { $0.sequence < lowest }) {
+                note(id, record.sequence)
+            }
         }
-        sessions.values[place].records.removeFirst(count)
-        sessions.values[place].replyBytes -= byteCount
-        replyBytes -= byteCount
-        replyCount -= count
+        let forgotten = sessions.values[place].acknowledge(below: lowest)
+        replyBytes -= forgotten.bytes
+        replyCount -= forgotten.count
     }
 
     // MARK: Commands
@@ -273,9 +287,7 @@ struct SessionTable: Sendable, Equatable {
     mutating func record(_ reply: ArraySlice<UInt8>, of sequence: UInt64, in id: SessionID) -> Int {
         // The session may have ended, or the reply been acknowledged, by a later entry of the same run.
         guard let place = place(of: id) else { return 0 }
-        let before = sessions.values[place].replyBytes
-        guard let dropped = sessions.values[place].keep(reply, of: sequence) else { return 0 }
-        replyBytes += sessions.values[place].replyBytes - before
+        guard let dropped = sessions.values[place].keep(reply, of: sequence, total: &replyBytes) else { return 0 }
         note(id, sequence)
         for sequence in dropped { note(id, sequence) }
         return dropped.count
