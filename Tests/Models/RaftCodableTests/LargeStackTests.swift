@@ -17,7 +17,7 @@ struct LargeStackTests {
             var bytes: [UInt8] = []
             try CBOREncoder.encode(chain, into: &bytes, refusesNaN: false, maximumDepth: depth)
             let copy = try CBORDecoder.decode(
-                Link.self, from: CBORIndex(bytes[...], maximumDepth: depth), isStrict: true)
+                Link.self, from: bytes[...], maximumDepth: depth, isStrict: true)
             return Array(sequence(first: copy) { $0.next }).count
         }
         return count == levels

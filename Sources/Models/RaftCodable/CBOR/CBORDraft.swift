@@ -22,6 +22,13 @@ struct CBORDraft: ~Copyable {
 
         /// A value that encodes nothing is an empty map, as an empty struct is.
         static var empty: Content { .map(Members()) }
+
+        var memberCount: Int {
+            switch self {
+            case .scalar, .scalars: 0
+            case .list(let members), .map(let members), .dictionary(let members): members.count
+            }
+        }
     }
 
     private struct Member {
@@ -184,7 +191,7 @@ struct CBORDraft: ~Copyable {
         let hasKey: Bool
     }
 
-    /// Appends the final bytes of a value, or nothing if it has too many levels.
+    /// Appends the final bytes of a value, or nothing if it has too many levels. Afterwards the draft must be reset.
     mutating func write(_ content: Content, into bytes: inout [UInt8], maximumDepth: Int) throws {
         if case .scalar(let range) = content { return pieces.copy(range, to: &bytes) }
         if case .map(let map) = content, map.count == 0 { return bytes.append(CBOR.Major.map) }
@@ -193,6 +200,11 @@ struct CBORDraft: ~Copyable {
         result.reserve(pieces.count + 2 * members.count)
         guard write(content, into: &result, pending: &pending) <= maximumDepth else {
             throw CBOR.TooDeep(maximumDepth: maximumDepth)
+        }
+        // A large state is not in memory three times at once.
+        if result.count > 1 << 20 {
+            pieces = UniqueBuffer()
+            members = UniqueBuffer()
         }
         result.copy(0..<result.count, to: &bytes)
         result.removeAll()

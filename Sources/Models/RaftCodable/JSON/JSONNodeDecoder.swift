@@ -151,7 +151,7 @@ struct JSONNodeDecoder: Decoder {
         node.isRead = true
         if case .list(let elements) = node.content { return Unkeyed(decoder: self, elements: elements) }
         guard let bytes else {
-            let takesBytes = target == [UInt8].self || TypeForm(of: target) == .data
+            let takesBytes = target == [UInt8].self || TypeForm(of: target).coding == .data
             throw mismatch(takesBytes ? #"bytes in hexadecimal, such as "0x01ff""# : "a list for \(target)")
         }
         return Unkeyed(decoder: self, elements: bytes.map { JSONNode(.number("\($0)")) })

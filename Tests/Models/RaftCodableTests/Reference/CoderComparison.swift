@@ -110,8 +110,7 @@ enum CoderComparison {
     ) -> Outcomes {
         Outcomes(
             library: record(seed: seed) {
-                let index = try CBORIndex(bytes, maximumDepth: maximumDepth)
-                return text(of: try CBORDecoder.decode(type, from: index, isStrict: isStrict))
+                text(of: try CBORDecoder.decode(type, from: bytes, maximumDepth: maximumDepth, isStrict: isStrict))
             },
             reference: record(seed: seed) {
                 let item = try Item.reading(bytes, maximumDepth: maximumDepth)

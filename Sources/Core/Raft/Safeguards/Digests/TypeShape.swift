@@ -7,6 +7,7 @@ package final class TypeShape: Sendable {
     let orderSignature: UInt64
     /// Whether a copy of a value may change together with the original.
     let holdsObjects: Bool
+    private let isPlainData: Bool
     /// Whether it is a collection whose order may differ from process to process.
     let isUnordered: Bool
     /// If a property is such a collection: the names of the others.
@@ -46,7 +47,36 @@ package final class TypeShape: Sendable {
         return coded.isSubset(of: values.map(\.name)) && !objects.contains { $0.type is any Encodable.Type }
     }
 
+    /// Whether its values consist of numbers and texts alone, with no object, existential, closure or pointer at any depth.
+    package static func isPlainData(_ type: Any.Type) -> Bool { of(type).isPlainData }
+
+    private static func findsOnlyData(in root: Any.Type) -> Bool {
+        func size<Value>(of _: Value.Type) -> Int { MemoryLayout<Value>.size }
+        var (waiting, seen) = ([root], Set<ObjectIdentifier>())
+        while seen.count < maximumTypeCount, let type = waiting.popLast() {
+            guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
+            let module = String(reflecting: type).prefix { $0 != "." }
+            switch TypeField.Kind(of: type) {
+            case .structure where module == "Swift" || valueModules.contains(module):
+                // Of the structs of these modules, only those that cannot be coded hide closures or pointers.
+                guard type is any Decodable.Type || type is any Encodable.Type, type != AnyHashable.self else {
+                    return false
+                }
+                if type is any Sequence.Type { waiting += contents(of: type).map(\.type) }
+            case .structure:
+                let fields = TypeField.all(of: type)
+                // A program can be built without the descriptions of its types.
+                guard !fields.isEmpty || size(of: type) == 0 else { return false }
+                waiting += fields.map(\.type)
+            case .enumeration, .optional, .tuple: waiting += TypeField.all(of: type).map(\.type)
+            default: return false
+            }
+        }
+        return waiting.isEmpty
+    }
+
     private init(_ root: Any.Type) {
+        isPlainData = Self.findsOnlyData(in: root)
         var (waiting, seen) = ([root], Set<ObjectIdentifier>())
         var (signature, holdsObjects) = (UInt64(0), false)
         var orderSignature: UInt64 = 0
