@@ -14,7 +14,7 @@ enum Snapshotting {
         switch event {
         case .snapshotBuilt(let manifest):
             let callers = state.snapshots.end(manifest.id)
-            state.snapshots.succeeded()
+            state.snapshots.succeeded(now: state.now)
             state.record(manifest)
             effects.add(.succeedSnapshot(callers, manifest))
             effects.info("built \(manifest)")
@@ -128,13 +128,14 @@ enum Snapshotting {
                 || state.settings.snapshotPolicy.isDue(
                     entries: applied.distance(above: from), bytes: state.log.bytes(after: from, through: applied),
                     stateBytes: newest?.byteCount ?? 0, age: state.now - state.snapshots.since,
-                    chance: (newest?.id.number ?? 0) ^ state.snapshots.builder.rawValue)
+                    chance: (newest?.id.number ?? 0) ^ state.snapshots.builder.rawValue,
+                    buildTime: state.snapshots.buildTime)
         else { return }
         let number = state.random.next()
         let id = SnapshotID(
             builder: state.snapshots.builder,
             number: state.settings.environment.replayCheck?.stamp?.stamping(number) ?? number)
-        state.snapshots.begin(id)
+        state.snapshots.begin(id, now: state.now)
         effects.add(.buildSnapshot(id))
     }
 

@@ -1,5 +1,8 @@
 /// When a node builds a snapshot on its own: as soon as one of these limits is reached. Without any limit, it builds
 /// snapshots only on request.
+///
+/// The default policy also waits ten times as long as the last snapshot took, unless the log grows by another 256 MiB. So
+/// a state that is slow to encode does not take the processor from the writes. Any other policy is followed as it is.
 public struct SnapshotPolicy: Sendable, Hashable {
     /// The number of entries applied since the last snapshot.
     public var entryCount: Int?
@@ -29,12 +32,16 @@ public struct SnapshotPolicy: Sendable, Hashable {
     ///   - stateBytes: The size of the last snapshot in bytes, or 0 if there is none.
     ///   - age: The time since the last snapshot, or since the start.
     ///   - chance: A random number that differs between nodes and changes after each snapshot.
-    func isDue(entries: Int, bytes: Int, stateBytes: UInt64, age: Duration, chance: UInt64) -> Bool {
+    ///   - buildTime: How long this node's last snapshot took.
+    func isDue(entries: Int, bytes: Int, stateBytes: UInt64, age: Duration, chance: UInt64, buildTime: Duration = .zero)
+        -> Bool
+    {
         guard entries > 0 else { return false }
         if let entryCount, entries >= entryCount { return true }
         if let logBytes {
             let least = min(max(logBytes, Int(clamping: stateBytes)), .max / 2)
-            if bytes >= least, bytes - least >= least / 512 * Int(chance % 256) { return true }
+            let grace = age < buildTime * 10 && self == SnapshotPolicy() ? 256 << 20 : 0
+            if bytes >= least, bytes - least >= least / 512 * Int(chance % 256) + grace { return true }
         }
         if let interval, age >= interval { return true }
         return false

@@ -17,6 +17,9 @@ struct SnapshotState: Sendable {
     /// When `newest` was created, or when this process started.
     private(set) var since: Instant
     private(set) var building: SnapshotID?
+    private var buildingSince = Instant.zero
+    /// How long the last successful build took.
+    private(set) var buildTime = Duration.zero
     /// Set if the newest snapshot could not be read. Another one must then be built, even of the same state.
     private(set) var damaged: SnapshotID?
     /// The last few snapshots that could not be read. A peer that is being sent one of them gets another snapshot.
@@ -64,8 +67,9 @@ struct SnapshotState: Sendable {
         return requests
     }
 
-    mutating func begin(_ id: SnapshotID) {
+    mutating func begin(_ id: SnapshotID, now: Instant) {
         building = id
+        buildingSince = now
         callers = takeRequests()
     }
 
@@ -77,7 +81,8 @@ struct SnapshotState: Sendable {
         return callers
     }
 
-    mutating func succeeded() {
+    mutating func succeeded(now: Instant) {
+        buildTime = now - buildingSince
         (failures, problem) = ((0, ""), nil)
         backoff.reset()
         notBefore = nil

@@ -9,6 +9,19 @@ struct SnapshotPolicyTests {
         chance: UInt64 = 0
     ) -> Bool { policy.isDue(entries: entries, bytes: bytes, stateBytes: state, age: age, chance: chance) }
 
+    @Test("Only the default policy waits ten times as long as the last snapshot took, and only for 256 MiB")
+    func slowSnapshots() {
+        func isDue(_ policy: SnapshotPolicy, mebibytes: Int, seconds: Int) -> Bool {
+            policy.isDue(
+                entries: 1, bytes: mebibytes << 20, stateBytes: 0, age: .seconds(seconds), chance: 0,
+                buildTime: .seconds(3))
+        }
+        #expect(!isDue(SnapshotPolicy(), mebibytes: 319, seconds: 29))
+        #expect(
+            isDue(SnapshotPolicy(), mebibytes: 320, seconds: 29) && isDue(SnapshotPolicy(), mebibytes: 64, seconds: 30))
+        #expect(isDue(SnapshotPolicy(logBytes: 32 << 20), mebibytes: 32, seconds: 0))
+    }
+
     @Test("A snapshot is due after enough entries, bytes or time, and never if nothing was applied")
     func each() {
         let byEntries = SnapshotPolicy(entryCount: 3, logBytes: nil)
