@@ -86,7 +86,7 @@ public struct Configuration: Sendable {
     /// The most proposals and reads that may wait in the node's mailbox. Above it, calls fail with `.overloaded`.
     public var maximumWaitingCalls = 65_536
     /// The most forwarded writes that may wait for the leader's answer. Above it, calls fail with `.overloaded`.
-    public var maximumForwardedCalls = 4096
+    public var maximumForwardedCalls = 16_384
     /// The most bytes in forwarded writes that may wait for the leader's answer, up to 12 MiB. Above it, calls fail
     /// with `.overloaded`. A single larger write is allowed.
     public var maximumForwardedBytes = 8 << 20

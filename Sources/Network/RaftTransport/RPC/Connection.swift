@@ -118,6 +118,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         self.side = side
         var limits = limits
         limits.maximumMessageBytes = min(limits.maximumMessageBytes, TransportLimits.hardMessageBytes)
+        if isBetweenMembers { limits.streamCredit = limits.peerStreamCredit }
         self.limits = limits
         assembler = MessageAssembler(limits: limits)
     }

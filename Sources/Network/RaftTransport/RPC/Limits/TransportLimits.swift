@@ -47,7 +47,11 @@ public struct TransportLimits: Sendable {
         set { maximumMemoryBytes = newValue }
     }
     /// The flow-control window of a stream: how many bytes may be sent before the receiver has consumed them.
-    public var streamCredit = 8 << 20
+    ///
+    /// Unless it is set, members give each other 22 MiB, so that `Configuration.maximumInflightBytes` can be reached.
+    public var streamCredit = 8 << 20 { didSet { peerStreamCredit = streamCredit } }
+    /// Up to a quarter of a window is not yet returned, so this leaves a little more than 16 MiB.
+    private(set) var peerStreamCredit = 22 << 20
     /// The time limit for the TLS handshake and the first frame.
     public var handshakeTimeout: Duration = .seconds(5)
     /// After this long without a byte from the other side, a ping is sent.
