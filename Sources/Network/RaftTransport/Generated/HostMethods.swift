@@ -35,7 +35,9 @@ package enum HostMethods {
         .init(method: resume, kind: .unary, request: "raft.host.v1.MoveTicket", response: "raft.Empty"),
         .init(method: inGroup, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
         .init(method: backup, kind: .unary, request: "raft.host.v1.BackupRequest", response: "raft.InnerResponse"),
-        .init(method: release, kind: .unary, request: "raft.Empty", response: "raft.host.v1.ReleaseResponse"),
+        .init(
+            method: release, kind: .unary, request: "raft.host.v1.ReleaseResponse",
+            response: "raft.host.v1.ReleaseResponse"),
         .init(method: relay, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
         .init(
             method: requestTurn, kind: .unary, request: "raft.host.v1.BackupStep",
