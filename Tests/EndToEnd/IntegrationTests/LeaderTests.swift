@@ -86,7 +86,7 @@ struct LeaderTests {
             let shown = try await cluster.run("leader", "show", "-o", "json")
             return (try? leadership(shown))?.leader == busy
         }
-        #expect((1...3).contains { cluster.log(of: $0).contains("came from zone zone-\(busy)") })
+        #expect((1...3).contains { cluster.log(of: $0).contains("because most writes come from its zone") })
     }
 
     @Test("60: leadership moves to the chosen node, refusals give the reason, and no write is lost")

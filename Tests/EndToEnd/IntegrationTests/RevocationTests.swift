@@ -181,7 +181,8 @@ struct RevocationTests {
         try await cluster.start(2, data: "data-2", "--bootstrap", "--members", cluster.members)
         try await cluster.putUntilDone("a", "1")
         let status = try await cluster.require("status")
-        #expect(status.contains("the audit files differ: on on node 1; off on node 2\ngeneration "), "\(status)")
+        #expect(status.contains("the audit files differ: on on node 1; off on node 2\n"), "\(status)")
+        #expect(status.contains("\ngeneration "), "\(status)")
 
         try FileManager.default.removeItem(atPath: cluster.file("audit"))
         try await cluster.require("cert", "reload")

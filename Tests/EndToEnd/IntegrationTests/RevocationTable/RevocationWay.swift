@@ -1,4 +1,5 @@
-/// How keys are revoked. Each way has a key of each role, and an unrevoked twin with the same name.
+/// How keys are revoked. Each way has a key of each role, and an unrevoked twin. The twin has the same name,
+/// unless that name is what is revoked.
 enum RevocationWay: String, CaseIterable {
     case byName, bySerial
     /// The root revokes the intermediate that has issued the keys.
@@ -8,9 +9,9 @@ enum RevocationWay: String, CaseIterable {
     case byDelta, inCAFile, inListFile
 
     private static let roles = ["client", "admin", "peer"]
-    private var name: String { self == .byName ? "7" : "8" }
+    private func name(isTwin: Bool) -> String { self == .byName && !isTwin ? "7" : "8" }
 
-    /// The files are `STEM.pem` and `STEM.key`. Twins are in another folder, where `--name` does not find them.
+    /// The files are `STEM.pem` and `STEM.key`.
     func stem(of role: String, isTwin: Bool) -> String { "\(isTwin ? "twins/" : "")\(rawValue)-\(role)" }
 
     /// A script that signs the root again, because those of `raft cert ca` allow no intermediates.
@@ -36,8 +37,8 @@ enum RevocationWay: String, CaseIterable {
                 let stem = stem(of: role, isTwin: isTwin)
                 let isBelow = hasIntermediate && !(isTwin && self == .withIntermediate)
                 lines.append(
-                    "$RAFT cert issue --cluster test --role \(role) --name \(name) --cert \(stem).pem --key \(stem).key "
-                        + (isBelow ? intermediate : ""))
+                    "$RAFT cert issue --cluster test --role \(role) --name \(name(isTwin: isTwin)) "
+                        + "--cert \(stem).pem --key \(stem).key " + (isBelow ? intermediate : ""))
                 if isBelow { lines.append("cat \(self).crt >>\(stem).pem") }
             }
         }
@@ -52,7 +53,7 @@ enum RevocationWay: String, CaseIterable {
         let all = files.joined(separator: " ")
         let serials = files.map { "$(openssl x509 -noout -serial -in \($0) | cut -d= -f2)" }
         switch self {
-        case .byName: return "$RAFT cert revoke" + Self.roles.map { " --name \($0)/\(name)" }.joined()
+        case .byName: return "$RAFT cert revoke" + Self.roles.map { " --name \($0)/\(name(isTwin: false))" }.joined()
         case .bySerial: return "$RAFT cert revoke" + serials.map { " --serial \($0)" }.joined()
         case .withIntermediate: return "$RAFT cert revoke \(self).crt"
         case .byIntermediate: return "$RAFT cert revoke \(all) \(intermediate)"
