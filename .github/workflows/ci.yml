@@ -52,4 +52,4 @@ jobs:
       - run: .ci/run interface
       - run: .ci/run processes
       - if: inputs.long
-        run: .ci/run optimized upgrade library system costs long
+        run: .ci/run release
