@@ -15,6 +15,8 @@ ADDRESSES = {"A": "10.81.0.1", "B": "10.81.0.2", "C": "10.81.0.3"}
 ZONES = list(ADDRESSES)
 # In milliseconds. The name of a link is also that of its device in both zones.
 ROUND_TRIPS = {"AB": 10, "AC": 60, "BC": 80}
+# With the leader in A, a put needs the round trip to A, and the one from there to B, the nearest quorum.
+PUT_FLOORS = {zone: ROUND_TRIPS.get(f"A{zone}", 0) + ROUND_TRIPS["AB"] for zone in ZONES}
 
 
 class Network:

@@ -3,15 +3,19 @@
 The results name the release and the machine of the latest measurement, and each part names its own. A part of another release or
 machine says so below its table, and the README leaves it out.
 """
-import json
 import re
 import textwrap
 from pathlib import Path
 from statistics import median
-from typing import Any, NamedTuple
+from typing import Any
 
+from .network import PUT_FLOORS, ZONES
+from .picture import failover_picture
 from .runner import Figures
-from .tables import TABLES, Runs, fastest_peer, number, ratio, table
+from .tables import TABLES, Runs, number, system_names, table
+from .wan import Put
+
+PICTURE = "docs/reference/failover.svg"
 
 Results = dict[str, Any]
 
@@ -27,100 +31,59 @@ def origin(parts: list[Results]) -> str:
     return f"Release {parts[0]['release']} on one machine with {parts[0]['machine']}, {' and '.join(dates)}."
 
 
-class Headline(NamedTuple):
-    title: str
-    ours: Runs
-    peer: str
-    theirs: Runs | None
-    # The label of its bar, if the chart has one.
-    bar: str | None = None
+def headline(runs: Runs) -> str:
+    return number(median(runs))
 
 
-def library_headlines(library: Figures) -> list[Headline]:
-    """Each row names the peer that is fastest under its load."""
-    def headline(title: str, load: str, bar: str | None = None) -> Headline:
-        peer = fastest_peer(library, load)
-        if not peer:
-            return Headline(title, library["ours"][load], "", None)
-        label = peer
-        if load == "once":
-            label += ", at the leader, with sessions" if peer == "dragonboat" else ", at the leader, without sessions"
-        return Headline(title, library["ours"][load], label, library["peers"][peer][load], bar)
-
-    machine = "[the manual's state machine](docs/library/tutorial.md)"
-    return [headline(f"writes to {machine}, from all three nodes, applied once", "once", "state machine"),
-            headline("the same from one caller at the leader", "alone", "state machine, one caller"),
-            headline("writes at the leader, without sessions", "propose")]
+def library_table(library: Figures) -> str:
+    peers = library["peers"]
+    loads = {"1,024 callers": "untuned", "one caller": "alone", "64 callers, 64 KiB each": "large"}
+    rows = [[title, f"**{headline(library['ours'][load])}**", *(headline(peer[load]) for peer in peers.values())]
+            for title, load in loads.items()]
+    return table(["`write` at the leader, per second", "swift-raft", *peers], rows)
 
 
-def headlines(figures: dict[str, Figures]) -> list[Headline]:
+def server_paragraphs(figures: dict[str, Figures]) -> list[str]:
+    """Each row has our figure first, and then etcd's if it was measured."""
     rows = []
-    if actors := figures.get("actors"):
-        rows += [Headline("messages to actors", actors["rate32"], "NATS JetStream", actors.get("natsRate"), "actors"),
-                 Headline("the same from one caller", actors["alone"], "NATS JetStream", actors.get("natsAlone"), "actors, one caller")]
-    if library := figures.get("library"):
-        rows += library_headlines(library)
-    if server := figures.get("server"):
-        ours = server["ownClient"]
-        theirs = server.get("etcd", {})
-        rows.append(Headline("puts to the server", ours["puts"], "etcd", theirs.get("puts"), "puts"))
-        if theirs:
-            rows.append(Headline("the same with etcd's client", server["etcdClient"]["puts"], "etcd", theirs["puts"]))
-        rows.append(Headline("linearizable reads", ours["reads"], "etcd", theirs.get("reads"), "reads"))
-    return rows
-
-
-def chart(bars: dict[str, str]) -> str:
-    settings = {"xyChart": {"height": 100 + 32 * len(bars)}, "themeVariables": {"xyChart": {"plotColorPalette": "#f05138"}}}
-    longest = max(map(float, bars.values()))
-    return textwrap.dedent(f"""\
-        ```mermaid
-        ---
-        config: {json.dumps(settings)}
-        ---
-        xychart-beta horizontal
-            x-axis {json.dumps(list(bars))}
-            y-axis "rate, as a multiple of the other's" 0 --> {int(longest) + 1}
-            bar [{', '.join(bars.values())}]
-        ```""")
+    if wan := figures.get("wan"):
+        systems = [wan[system] for system in system_names(wan)]
+        floors = " / ".join(map(str, PUT_FLOORS.values()))
+        rows.append([f"a put from three zones, ms (floor: {floors})",
+                     *(" / ".join(headline(system["put"][zone]) for zone in ZONES) for system in systems)])
+        rows.append(["no puts after the leader's zone is lost, ms", *(headline(system["outage"]["B"]) for system in systems)])
+    if restarts := figures.get("restarts"):
+        rows.append([f"failed puts of {restarts['putCount']:,} in a rolling restart",
+                     *(f"{median(failed):.0f}" for failed in restarts["failed"].values())])
+    if "etcd" in (server := figures.get("server", {})):
+        for title, row in ("puts", "puts"), ("linearizable reads", "reads"):
+            rows.append([f"{title} per second, with etcd's client", headline(server["etcdClient"][row]), headline(server["etcd"][row])])
+    if not rows:
+        return []
+    cells = [[title, f"**{ours}**", "".join(theirs)] for title, ours, *theirs in rows]
+    return [table(["the key-value server", "swift-raft", "etcd"], cells)]
 
 
 def readme_block(results: Results) -> str:
     parts = current_parts(results)
     figures = {name: part["figures"] for name, part in parts.items()}
-    rows = []
-    bars = {}
-    for headline in headlines(figures):
-        cells = [headline.title, number(median(headline.ours))]
-        if headline.theirs:
-            value = ratio(headline.ours, headline.theirs)
-            cells += [number(median(headline.theirs)), headline.peer, f"**{value}**"]
-            if headline.bar:
-                bars[headline.bar] = value
-        else:
-            cells += ["", "not compared", ""]
-        rows.append(cells)
-
-    method = "Medians, with three members, 1,024 callers, our default settings, mutual TLS, and every write synced:"
-    paragraphs = [textwrap.fill(f"{origin(list(parts.values()))} {method}", 130),
-                  table(["per second", "swift-raft", "other", "which is", "ratio"], rows)]
-    if failover := figures.get("failover"):
-        killed = number(failover["killed"]["p50Milliseconds"])
-        silent = number(failover["stopped"]["p50Milliseconds"])
-        paragraphs.append(f"Puts resume **{killed}** ms after the leader is killed, and **{silent}** ms after it falls silent.")
-    if bars:
-        paragraphs.append(chart(bars))
+    method = "Medians of three runs, with three members, mutual TLS, and every write synced. Zones are emulated."
+    paragraphs = [textwrap.fill(f"{origin(list(parts.values()))} {method}", 130)]
+    if "library" in figures:
+        paragraphs.append(library_table(figures["library"]))
+        paragraphs.append("Each of our writes is applied once. Of the peers' figures, only dragonboat's first includes that.")
+    paragraphs += server_paragraphs(figures)
+    if "wan" in figures:
+        paragraphs.append(f"![The wait of each put during a failover]({PICTURE})")
     return "\n\n".join(paragraphs)
 
 
-def part_blocks(results: Results, name: str, page_has_origin: bool) -> dict[str, str]:
+def part_blocks(results: Results, name: str) -> dict[str, str]:
     part = results["parts"].get(name)
     if not part:
         return {mark: "Not measured for this release." for mark in TABLES[name]}
     note = ""
-    if not page_has_origin:
-        note = f"\n\n{origin([part])}"
-    elif name not in current_parts(results):
+    if name not in current_parts(results):
         note = f"\n\n**Not measured with the rest of this page.** {origin([part])}"
     return {mark: render(part["figures"]) + note for mark, render in TABLES[name].items()}
 
@@ -138,6 +101,10 @@ def replace_blocks(page: Path, blocks: dict[str, str]) -> None:
 def write(root: Path, results: Results) -> None:
     blocks = {"origin": origin(list(current_parts(results).values()))}
     for name in TABLES:
-        blocks |= part_blocks(results, name, page_has_origin=name != "wan")
+        blocks |= part_blocks(results, name)
     replace_blocks(root / "docs/reference/performance.md", blocks)
     replace_blocks(root / "README.md", {"figures": readme_block(results)})
+    if "wan" in current_parts(results):
+        wan = results["parts"]["wan"]["figures"]
+        puts = {name: [Put(*put) for put in wan[system]["failover"]] for system, name in system_names(wan).items()}
+        (root / PICTURE).write_text(failover_picture(puts))

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Callable, Iterator, NamedTuple
 
 from .allocations import AllocationCounter
+from .restarts import restarts
 from .runner import Figures, Runner, Skipped, path_of
 from .system_calls import SystemCallCounter, can_count, next_line
 from .wan import wan
@@ -115,7 +116,7 @@ VOTE_LOADS = {
     "propose": {"vote-benchmark": "--clients 1024 --call propose", "dragonboat": "--clients 1024", "hashicorp": "--clients 1024"},
     "alone": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 1"),
     "large": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 64 --value-size 65536"),
-    "untuned": {"vote-benchmark": "--clients 1024"},
+    "untuned": {"vote-benchmark": "--clients 1024", "dragonboat": "--clients 1024 --sessions", "hashicorp": "--clients 1024"},
     "step1": {"vote-benchmark": "--clients 1024 --tuning 1"},
     "step2": {"vote-benchmark": "--clients 1024 --tuning 2"},
     "step3": {"vote-benchmark": "--clients 1024 --tuning 3"},
@@ -240,6 +241,7 @@ PARTS = {
     "server": Part(server, ["raft-benchmark"]),
     "failover": Part(failover, ["raft-benchmark"]),
     "wan": Part(wan, []),
+    "restarts": Part(restarts, []),
     "counts": Part(counts, ["actor-benchmark"], seconds=8),
     "http": Part(http, ["ActorCampaign"]),
     "durable": Part(durable, ["raft-benchmark"]),

@@ -1,6 +1,6 @@
-"""probe_etcd.py ADDRESS RATE SECONDS: puts to an etcd member at a fixed rate, whether or not earlier puts were answered.
+"""probe_etcd.py ADDRESS RATE SECONDS TIMEOUT: puts to an etcd member at a fixed rate, whether or not earlier puts were answered.
 
-It prints a line for each acknowledged put, as `raft bench --history` does. etcd's load generator reports no such times.
+It prints a line for each put, as `raft bench --history` does. etcd's load generator reports no such times.
 """
 import http.client
 import json
@@ -9,35 +9,32 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-TIMEOUT_SECONDS = 3
 
-
-def put(address: str, tls: ssl.SSLContext) -> int | None:
-    """Returns the time of the acknowledgement."""
-    connection = http.client.HTTPSConnection(address, context=tls, timeout=TIMEOUT_SECONDS)
+def put(address: str, tls: ssl.SSLContext, timeout: int) -> dict[str, object]:
+    start = time.monotonic_ns()
+    connection = http.client.HTTPSConnection(address, context=tls, timeout=timeout)
     try:
         connection.request("POST", "/v3/kv/put", json.dumps({"key": "a2V5", "value": "dmFsdWU="}))
-        if connection.getresponse().status != 200:
-            return None
-        return time.monotonic_ns()
+        is_acknowledged = connection.getresponse().status == 200
     except (OSError, http.client.HTTPException):
-        return None
+        is_acknowledged = False
     finally:
         connection.close()
+    return {"out": "ok" if is_acknowledged else "unknown", "call_ns": start, "return_ns": time.monotonic_ns()}
 
 
-def main(address: str, rate: int, seconds: int) -> None:
+def main(address: str, rate: int, seconds: int, timeout: int) -> None:
     tls = ssl.create_default_context(cafile="ca.pem")
     tls.load_cert_chain("client-load.pem", "client-load-key.pem")
     puts = []
     with ThreadPoolExecutor(max_workers=rate * seconds) as threads:
-        for _ in range(rate * seconds):
-            puts.append(threads.submit(put, address, tls))
-            time.sleep(1 / rate)
+        first = time.monotonic()
+        for number in range(rate * seconds):
+            time.sleep(max(first + number / rate - time.monotonic(), 0))
+            puts.append(threads.submit(put, address, tls, timeout))
     for outcome in puts:
-        if acknowledged := outcome.result():
-            print(json.dumps({"out": "ok", "return_ns": acknowledged}))
+        print(json.dumps(outcome.result()))
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], int(sys.argv[2]), int(sys.argv[3]))
+    main(sys.argv[1], *map(int, sys.argv[2:]))

@@ -3,7 +3,7 @@ import math
 from statistics import median
 from typing import Callable
 
-from .network import ROUND_TRIPS, ZONES
+from .network import PUT_FLOORS, ZONES
 from .runner import Figures
 
 Runs = list[float]
@@ -63,6 +63,7 @@ def library_table(library: Figures) -> str:
     rows = []
     for title, figure, load in [
             ("writes/s, 1,024 callers at all nodes, applied once", "once", "once"),
+            ("writes/s, 1,024 callers at the leader, applied once", "untuned", "untuned"),
             ("writes/s, 1,024 callers at the leader, without sessions", "propose", "propose"),
             ("writes/s, one caller", "alone", "alone"),
             ("writes/s, 64 callers with commands of 64 KiB", "large", "large"),
@@ -147,19 +148,33 @@ def failover_table(failover: Figures) -> str:
     return f"{table(['event', 'ms to the next acknowledged put', 'runs'], rows)}\n\n{notes}"
 
 
+def system_names(figures: Figures) -> dict[str, str]:
+    """Of the systems that have run in three zones, by their keys in the results."""
+    names = {"ours": "swift-raft"}
+    if "etcdVersion" in figures:
+        names["etcd"] = f"etcd {figures['etcdVersion']}"
+    return names
+
+
 def wan_table(wan: Figures) -> str:
     titles = {"put": "put, p50", "read": "linearizable read, p50", "localRead": "local read, p50",
               "outage": "no put succeeds after A is cut off"}
-    systems = {"ours": "swift-raft"}
-    if "etcd" in wan:
-        systems["etcd"] = f"etcd {wan['etcdVersion']}"
-    rows = [["round trip to the leader", "", "0", str(ROUND_TRIPS["AB"]), str(ROUND_TRIPS["AC"])]]
+    systems = system_names(wan)
+    rows = [["floor of a put", "", *(str(floor) for floor in PUT_FLOORS.values())]]
     for row, title in titles.items():
         for system, name in systems.items():
             by_zone = wan[system][row]
             cells = [cell(by_zone[zone]) if zone in by_zone else "" for zone in ZONES]
             rows.append([title if system == "ours" else "", name, *cells])
     return table(["ms", "", *(f"client in {zone}" for zone in ZONES)], rows)
+
+
+def restarts_table(restarts: Figures) -> str:
+    rows = []
+    for system, name in system_names(restarts).items():
+        failed = restarts["failed"][system]
+        rows.append([name, f"{median(failed):.0f} ({min(failed)}–{max(failed)})"])
+    return table(["", f"failed puts of {restarts['putCount']:,}"], rows)
 
 
 def bare_table(by_callers: Figures) -> str:
@@ -183,6 +198,7 @@ TABLES: dict[str, dict[str, Callable[[Figures], str]]] = {
     "server": {"server": server_table},
     "failover": {"failover": failover_table},
     "wan": {"wan": wan_table},
+    "restarts": {"restarts": restarts_table},
     "counts": {"counts": counts_table},
     "http": {"http": http_table},
     "durable": {"durable": bare_table},

@@ -8,10 +8,11 @@ import contextlib
 import itertools
 import json
 import re
+import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Callable
+from typing import Callable, Iterator, NamedTuple
 
 from .network import ADDRESSES, ZONES, Network, check_requirements, three_zones
 from .runner import Failed, Figures, Runner
@@ -20,9 +21,18 @@ CALLS = "put", "read", "localRead"
 CALL_COUNT = 40
 PROBES_PER_SECOND = 20
 PROBE_SECONDS = 7
+PROBE_COUNT = PROBES_PER_SECOND * PROBE_SECONDS
+PROBE_TIMEOUT_SECONDS = 3
 SECONDS_BEFORE_CUT = 2
 # The last member catches up, and the leader records the timers that it derives from the round trips.
 SETTLING_SECONDS = 3
+
+
+class Put(NamedTuple):
+    """The times are in seconds, and the first put starts at 0."""
+    start: float
+    wait: float
+    is_acknowledged: bool
 
 
 def node_id(zone: str) -> int:
@@ -49,6 +59,13 @@ class Store(abc.ABC):
     def prober(self, zone: str) -> list[str]:
         """Puts at a fixed rate, and prints the history."""
 
+    @abc.abstractmethod
+    def steady_client(self, zone: str, rate: int, count: int) -> str:
+        """Puts at a fixed rate with the system's own client."""
+
+    @abc.abstractmethod
+    def acknowledged_count(self, client_output: str) -> int: ...
+
 
 class SwiftRaft(Store):
     """Its clients have the addresses of all members."""
@@ -74,7 +91,14 @@ class SwiftRaft(Store):
         return float(report["all"]["p50Nanoseconds"]) / 1e6
 
     def prober(self, zone: str) -> list[str]:
-        return f"{self.BENCH} put --clients 200 --rate {PROBES_PER_SECOND} --seconds {PROBE_SECONDS} --timeout 3s --history -".split()
+        return (f"{self.BENCH} put --sessions --clients 200 --rate {PROBES_PER_SECOND} --total {PROBE_COUNT} "
+                f"--timeout {PROBE_TIMEOUT_SECONDS}s --history -").split()
+
+    def steady_client(self, zone: str, rate: int, count: int) -> str:
+        return f"{self.BENCH} put --sessions --clients 200 --rate {rate} --total {count} -o json"
+
+    def acknowledged_count(self, client_output: str) -> int:
+        return int(json.loads(client_output)["all"]["done"])
 
 
 class Etcd(Store):
@@ -110,7 +134,18 @@ class Etcd(Store):
 
     def prober(self, zone: str) -> list[str]:
         script = Path(__file__).parent / "probe_etcd.py"
-        return [sys.executable, str(script), f"{ADDRESSES[zone]}:2381", str(PROBES_PER_SECOND), str(PROBE_SECONDS)]
+        return [sys.executable, str(script), f"{ADDRESSES[zone]}:2381", *map(str, (PROBES_PER_SECOND, PROBE_SECONDS, PROBE_TIMEOUT_SECONDS))]
+
+    def steady_client(self, zone: str, rate: int, count: int) -> str:
+        return (f"benchmark {self.CLIENT_TLS} --endpoints https://{ADDRESSES[zone]}:2379 --clients 200 "
+                f"put --key-size 16 --val-size 128 --rate {rate} --total {count}")
+
+    def acknowledged_count(self, client_output: str) -> int:
+        """Its histogram has only the calls that succeeded."""
+        counts = re.findall(r"^ +[0-9.]+ \[([0-9]+)\]", client_output, re.M)
+        if not counts:
+            raise Failed(f"etcd's load generator failed: {client_output[-500:]}")
+        return sum(map(int, counts))
 
 
 def make_certificates(runner: Runner) -> None:
@@ -126,13 +161,31 @@ def make_certificates(runner: Runner) -> None:
     (runner.folder / "context.json").write_text(json.dumps(context))
 
 
-def longest_gap_milliseconds(history: str) -> float:
-    """The longest time without an acknowledged put."""
+def installed_stores(runner: Runner) -> tuple[dict[str, Store], Figures]:
+    """Returns them by name, and the peer's version for the results."""
+    if not runner.has_peer("etcd", "etcdctl", "benchmark"):
+        return {"ours": SwiftRaft()}, {}
+    return {"ours": SwiftRaft(), "etcd": Etcd()}, {"etcdVersion": runner.version("etcd")}
+
+
+def probed_puts(history: str) -> list[Put]:
     calls = [json.loads(line) for line in history.splitlines() if line.startswith("{")]
-    times = sorted(call["return_ns"] / 1e6 for call in calls if call.get("out") == "ok")
+    if len(calls) != PROBE_COUNT:
+        raise Failed(f"the history has {len(calls)} of {PROBE_COUNT} puts")
+    first = min(call["call_ns"] for call in calls)
+    puts = []
+    for call in calls:
+        wait = (call["return_ns"] - call["call_ns"]) / 1e9 if call.get("return_ns") else PROBE_TIMEOUT_SECONDS
+        puts.append(Put(round((call["call_ns"] - first) / 1e9, 3), round(wait, 3), call["out"] == "ok"))
+    return puts
+
+
+def longest_gap_milliseconds(puts: list[Put]) -> float:
+    """The longest time without an acknowledged put."""
+    times = sorted((put.start + put.wait) * 1000 for put in puts if put.is_acknowledged)
     if not times or times[-1] - times[0] < (PROBE_SECONDS - 1) * 1000:
         raise Failed(f"puts did not succeed both before the cut and {PROBE_SECONDS - SECONDS_BEFORE_CUT} s after it")
-    return float(max(later - earlier for earlier, later in itertools.pairwise(times)))
+    return float(round(max(later - earlier for earlier, later in itertools.pairwise(times))))
 
 
 class Run:
@@ -144,12 +197,30 @@ class Run:
         self.runner = network.runner
         self.processes = processes
         self.name = name
+        self.members: dict[str, subprocess.Popen[str]] = {}
+
+    @staticmethod
+    @contextlib.contextmanager
+    def started(store: Store, network: Network, name: str) -> Iterator["Run"]:
+        """Shows the members' logs after a failure."""
+        with contextlib.ExitStack() as processes:
+            run = Run(store, network, processes, name)
+            try:
+                run.start()
+                yield run
+            except Failed:
+                run.print_logs()
+                raise
 
     def start_member(self, zone: str) -> None:
         data = f"{self.name}-{zone}"
-        log = self.processes.enter_context((self.runner.folder / f"{data}.log").open("w"))
+        log = self.processes.enter_context((self.runner.folder / f"{data}.log").open("a"))
         command = self.store.member(zone, data).split()
-        self.processes.enter_context(self.runner.process(*self.network.enter(zone), *command, errors=log))
+        self.members[zone] = self.processes.enter_context(self.runner.process(*self.network.enter(zone), *command, errors=log))
+
+    def stop_member(self, zone: str) -> None:
+        self.members[zone].terminate()
+        self.members[zone].wait()
 
     def print_logs(self) -> None:
         for log in sorted(self.runner.folder.glob(f"{self.name}-*.log")):
@@ -173,40 +244,36 @@ class Run:
                 outputs[zone] = clients.enter_context(self.runner.start(*self.network.enter(zone), *command))
             return {zone: self.store.median_milliseconds(output.read()) for zone, output in outputs.items()}
 
-    def outages(self) -> dict[str, float]:
-        """Cuts off the leader's zone, and returns how long the puts of the others have stopped."""
+    def puts_around_cut(self) -> dict[str, list[Put]]:
+        """Cuts off the leader's zone, and returns the puts of the others."""
         with contextlib.ExitStack() as probers:
             outputs = {}
             for zone in "B", "C":
                 outputs[zone] = probers.enter_context(self.runner.start(*self.network.enter(zone), *self.store.prober(zone)))
             time.sleep(SECONDS_BEFORE_CUT)
             self.network.cut_off("A")
-            return {zone: longest_gap_milliseconds(output.read()) for zone, output in outputs.items()}
+            return {zone: probed_puts(output.read()) for zone, output in outputs.items()}
 
 
 def wan(runner: Runner) -> Figures:
     check_requirements()
     make_certificates(runner)
-    figures: Figures = {}
-    stores: dict[str, Store] = {"ours": SwiftRaft()}
-    if runner.has_peer("etcd", "etcdctl", "benchmark"):
-        stores["etcd"] = Etcd()
-        figures["etcdVersion"] = runner.version("etcd")
+    stores, figures = installed_stores(runner)
     for name in stores:
         figures[name] = {row: collections.defaultdict(list) for row in (*CALLS, "outage")}
 
+    failovers = collections.defaultdict(list)
     for number, name in itertools.product(range(1, runner.rounds + 1), stores):
         print(f"three zones, run {number}: {name}", file=sys.stderr)
-        with three_zones(runner) as network, contextlib.ExitStack() as processes:
-            run = Run(stores[name], network, processes, f"{name}-{number}")
-            try:
-                run.start()
-                rows = {call: run.latencies(call) for call in CALLS}
-                rows["outage"] = run.outages()
-            except Failed:
-                run.print_logs()
-                raise
+        with three_zones(runner) as network, Run.started(stores[name], network, f"{name}-{number}") as run:
+            rows = {call: run.latencies(call) for call in CALLS}
+            puts = run.puts_around_cut()
+            rows["outage"] = {zone: longest_gap_milliseconds(puts[zone]) for zone in puts}
+        failovers[name].append(puts["B"])
         for row, by_zone in rows.items():
             for zone, milliseconds in by_zone.items():
                 figures[name][row][zone].append(milliseconds)
+    # The picture shows the run with the median outage.
+    for name, runs in failovers.items():
+        figures[name]["failover"] = sorted(runs, key=longest_gap_milliseconds)[len(runs) // 2]
     return figures

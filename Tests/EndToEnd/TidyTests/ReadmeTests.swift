@@ -20,18 +20,9 @@ struct ReadmeTests {
     func figures() throws {
         let part = try #require(
             try Self.text("README.md").firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
-        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
+        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).flatMap { $0.1.components(separatedBy: " / ") }
         let page = try Self.text("docs/reference/performance.md")
         #expect(figures.count >= 3)
         for figure in figures { #expect(page.contains(" \(figure) "), "\(figure)") }
-    }
-
-    @Test("Its chart shows the rates of its figures")
-    func chart() throws {
-        let readme = try Self.text("README.md")
-        let part = try #require(readme.firstMatch(of: /(?s)<!-- figures: begin -->(.*)<!-- figures: end/))
-        let figures = part.1.matches(of: /\*\*([0-9][^*]*)\*\*/).map { String($0.1) }
-        let bars = try #require(part.1.firstMatch(of: /bar \[(.+)\]/)).1.components(separatedBy: ", ")
-        for bar in bars { #expect(figures.contains(bar), "run Benchmarks/measure --write-only") }
     }
 }
