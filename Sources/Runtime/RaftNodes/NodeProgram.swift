@@ -18,7 +18,8 @@ public import RaftEmbeddedNode
 ///
 /// A program that has its own `main` gets the same settings from `RaftNodeService.init(machine:flags:configure:logger:)`.
 public protocol NodeProgram: StateMachine {
-    /// The state before the first command.
+    /// The state before the first command. It does not know the data directory, so a machine with files of its own
+    /// takes their path from a variable, and cannot run under `dev`.
     init()
 
     /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
@@ -29,13 +30,16 @@ public protocol NodeProgram: StateMachine {
     /// variable of 0 does not turn a switch off.
     ///
     /// `--backup` replaces all your settings for backups, and `--peer-listen` all those of the listener for members.
+    /// `--every` and the other flags for backups need `--backup`. `dev` uses these defaults too, so derive ports from
+    /// `node.id`.
     static func configure(options: inout NodeOptions<Self>, node: inout Configuration)
 
     /// Runs on every node once it has started, except on a witness. Do the program's own work here.
     ///
     /// There may be no leader yet. The node continues if this returns. It exits with 1 if this throws, unless the error is
     /// a hold after a trap. After `unsupportedByMembers`, as during a rollout, it is called again every few seconds.
-    /// A signal to stop cancels it, and the node serves until it has ended.
+    /// A signal to stop cancels it, and the node serves until it has ended. If it has not ended after 5 s, the node
+    /// warns and transfers its leadership, or exits with 1 if it has already failed.
     ///
     /// Under `dev` all nodes share a machine, so derive a port of your own from `node.configuration.id`.
     static func run(on node: RaftNode<Self>) async throws

@@ -1,6 +1,9 @@
 public import ServiceLifecycle
 
 /// Like `RaftNodeService`, for an `Application`.
+///
+/// Hummingbird has a type `Application` too. Add `import struct Hummingbird.Application`, and write ours as
+/// `RaftApplication.Application`.
 public final class ApplicationService<Machine: Application>: Service {
     /// The node, for other services.
     public let node: ApplicationNode<Machine>

@@ -1,6 +1,12 @@
 /// An error of a node.
 ///
 /// Check ``outcome`` first: it says whether a failed command certainly had no effect or may have been applied.
+///
+/// To catch it inside a closure, write `do throws(RaftError)`, or the caught error has the type `any Error`. Inside a
+/// loop, end with an unconditional `catch`, because a `catch where …` alone crashes the Swift 6.3 compiler.
+///
+/// A cancelled call throws ``Code/cancelled`` with an outcome. To throw a `CancellationError` instead, call
+/// `try Task.checkCancellation()` where you catch it.
 public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The kind of error. `docs/reference/errors.md` lists the codes by topic.
     public struct Code: Hashable, Sendable, CustomStringConvertible {

@@ -91,7 +91,8 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
     }
 
     /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
-    /// ``ReadConsistency/atLeast(_:)``, or use it as a fencing token.
+    /// ``ReadConsistency/atLeast(_:)``, or use it as a fencing token. ``NodeStatus/lastApplied`` is no substitute,
+    /// because it can lag behind an acknowledged write, even on the leader.
     public func writeWithID(
         _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {

@@ -5,6 +5,9 @@ internal import DequeModule
 ///
 /// The lease starts when the round *began*. Each voter starts its own period later, when it received the heartbeat. The
 /// lease is shortened by the maximum clock drift, because this clock may be slow and the voters' clocks fast.
+///
+/// A voter also refuses to vote for that period after its own start. The leader gives up its lease before it transfers
+/// the leadership.
 struct LeaderLease: Sendable {
     /// The beginning of the last confirmed round, and the configuration whose quorum confirmed it.
     private var held: (since: Instant, configuration: LogID)?

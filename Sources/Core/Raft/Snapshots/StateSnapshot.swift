@@ -35,7 +35,7 @@ public struct SnapshotContents {
         self.pieceBytes = pieceBytes
     }
 
-    /// Returns the next bytes, or nil at the end.
+    /// Returns the next bytes, or nil at the end. They can end anywhere, even inside one of your records.
     ///
     /// - Throws: If the bytes are not those that were written. At the end, also if the checksum of the whole does not
     ///   match.

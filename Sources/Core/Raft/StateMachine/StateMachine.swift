@@ -89,6 +89,9 @@ public protocol StateMachine: SendableMetatype {
     /// The node reads this property after every 4096th entry, and about once a second while no commands arrive. It must
     /// be cheap to read, so update it with every command. It must not depend on the process, as `Hasher` does, nor on
     /// whether the state was built from commands or from a snapshot.
+    ///
+    /// For a large state, keep a running sum: add the hash of each record that you write, and subtract the hash of each
+    /// one that you remove.
     var stateDigest: UInt64? { get }
 
     // MARK: Members
@@ -108,10 +111,13 @@ public protocol StateMachine: SendableMetatype {
     /// the first command. A node that `members` does not contain is removed. A voter that is leaving stays a member until
     /// the change can no longer be undone.
     ///
+    /// A command from a removed node can still commit later. To refuse it, keep the members' ids in your state.
+    ///
     /// The entry is in no ``CommandBatch``. A state machine with files of its own stores `id` as its ``lastApplied``,
     /// atomically with its changes.
     ///
     /// - Throws: Only if the state machine cannot continue. The node then stops, and the entry cannot be skipped.
+    ///   Nor can it be skipped after a trap: the members stop until you fix the program.
     mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws
 
     // MARK: Sessions

@@ -16,6 +16,9 @@ public import Raft
 /// for a new place. How the store is created there, and how the place is cleaned up, is up to you. A violation says
 /// what was done to the store, what the store returned, and what is required. On a real disk, all checks together take
 /// a few seconds.
+///
+/// The checks do not cover interrupted writes, failed syncs or damaged data. For those, follow the comments of
+/// `LogStore`.
 public struct LogStoreConformance: Sendable {
     /// The place where one store keeps its data. It must be empty at first, and not be shared with another check.
     public struct Place: Sendable {

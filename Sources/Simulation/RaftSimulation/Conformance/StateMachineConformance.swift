@@ -14,6 +14,8 @@ public import Raft
 /// commands that you generate in runs of different lengths, take snapshots and restart the state machine. They compare
 /// its state with that of a state machine that applies the entries one by one. For a state machine in memory, all
 /// checks together take a second or two.
+///
+/// The checks do not cover the encoding of outputs. They cover power cuts only if your ``Place`` loses unsynced data.
 public struct StateMachineConformance<Machine: StateMachine>: Sendable {
     /// The checks.
     public typealias Check = StateMachineCheck
@@ -126,6 +128,9 @@ public struct StateMachineConformance<Machine: StateMachine>: Sendable {
     /// Compare it with a constant in a test. If it differs between processes, the state machine depends on something
     /// that members do not share, such as the order of a set, an address or the time. If it changes with the code,
     /// members with different versions would diverge. Such a change must be switched on by a command in the log.
+    ///
+    /// The descriptions of the outputs and of `state` are hashed, so they must contain no set or dictionary. Return a
+    /// sorted array instead, such as `$0.counts.map { "\($0.key)=\($0.value)" }.sorted()`.
     ///
     /// - Throws: Any error of the state machine.
     public func fingerprint(seed: UInt64 = 1) throws -> UInt32 {
