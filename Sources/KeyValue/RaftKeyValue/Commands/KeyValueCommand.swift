@@ -20,9 +20,14 @@ public enum KeyValueCommand: Hashable, Sendable {
     /// Ends a lease, and deletes its keys: at its owner's request, or because it has expired.
     case revoke(lease: UInt64)
 
-    /// The newest version of these commands and their state. 1 adds nested transactions, 2 adds snapshots that do not
-    /// repeat the values of their history, 3 adds transactions that delete and replace any amount of data,
-    /// quotas, keys above 1000 bytes, requests and permissions, 4 adds quotas that cover index and history.
+    /// The newest version of these commands and their state. Each version adds:
+    ///
+    /// - 1 and 2: nested transactions (1), snapshots that do not repeat the values of their history (2), keys above 511
+    ///   bytes, chosen lease ids, puts that keep a value or lease, and comparisons of leases and ranges.
+    /// - 3: quotas, requests and permissions, keys above 1000 bytes, and transactions that delete more than 100,000
+    ///   keys or replace more than 64 MiB.
+    /// - 4: a quota that counts the index and limits bursts of history, limits and sessions of users, and role names
+    ///   such as `team:shop`.
     package static let newestVersion: UInt32 = 4
     /// The first version with ``StoreCommand/request(_:_:)``, permissions and raised revisions.
     package static let versionOfRequests: UInt32 = 3

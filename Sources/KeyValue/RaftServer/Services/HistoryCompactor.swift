@@ -6,6 +6,9 @@ internal import RaftKeyValueModel
 ///
 /// The server's default limits are suspended for two hours after a client of etcd has compacted the history, or has
 /// written Kubernetes' `compact_rev_key`.
+///
+/// A deletion or lease expiry of any size is one revision, and other commands wait for it. If the deleted values exceed
+/// ``maximumBytes``, that revision is compacted within seconds, and watches that have not read it fail.
 public struct HistoryLimits: Hashable, Sendable {
     /// The approximate maximum number of revisions, which are log entries.
     public var maximumRevisions: UInt64

@@ -10,6 +10,9 @@ internal import RaftTransport
 /// A copy compares both sides and writes the differences, so it can begin again after any interruption. It is repeated
 /// until one copy has seen all of etcd at a single revision. From there on a watch has every change. Before the end, a
 /// last comparison makes sure that nothing is missing.
+///
+/// Changes are copied in order, but of several waiting changes to a key, only the last is written. A transaction stays
+/// atomic up to 4096 keys or 3.7 MiB.
 final class EtcdImport: Sendable {
     struct Settings: Sendable {
         /// The keys to copy.
