@@ -28,8 +28,8 @@
 ///   - machine: the replicated state, as it is before the first command.
 ///   - listen: `host:port` to listen on. Port 0 lets the system choose one, which only a sole member can use.
 ///   - tls: the certificate, its key, and the authority of the cluster. The cluster's name is the one in the certificate.
-///   - members: who begins the cluster, at the first start. The same list may be given ever after; ``InitialMembers/join``
-///     is for a node that is added to a running cluster.
+///   - members: the voters of a new cluster, which a node with an empty directory creates. After the first start, prefer
+///     ``InitialMembers/mustHaveData``. ``InitialMembers/join`` is for a node that is added to a running cluster.
 ///   - configure: changes timing, limits and the snapshot policy from their defaults: called once, before anything is opened.
 ///   - logger: hears what the node has to say; warnings need somebody's attention.
 ///   - body: gets the node once it takes part. There may be no leader yet: see `RaftNode.untilLeader(within:)`.
