@@ -23,7 +23,9 @@ final class EffectRecorder<Machine: Application>: Sendable {
     func act(on context: ApplicationContext<Machine>, in term: Term) {
         guard context.effects.count > 0, context.logsEffects, context.effects.hasUnlogged else { return }
         guard recordingTerm.withLock({ exchange(&$0, with: term) }) != term else { return }
-        let (effects, applied, traps) = (context.effects, context.entry.index, node?.traps)
+        let effects = context.effects
+        let applied = context.entry.index
+        let traps = node?.traps
         // While an encoder is held, effects still run, with the values that each replica has computed.
         let encoded = try? traps.runOnState(.savingState) { effects.nextRecord(through: applied, limit: partBytes) }
         let record = encoded ?? effects.nextRecord(through: applied, limit: partBytes, encodes: false)

@@ -52,7 +52,8 @@ package final class TypeShape: Sendable {
 
     private static func findsOnlyData(in root: Any.Type) -> Bool {
         func size<Value>(of _: Value.Type) -> Int { MemoryLayout<Value>.size }
-        var (waiting, seen) = ([root], Set<ObjectIdentifier>())
+        var waiting = [root]
+        var seen = Set<ObjectIdentifier>()
         while seen.count < maximumTypeCount, let type = waiting.popLast() {
             guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
             let module = String(reflecting: type).prefix { $0 != "." }
@@ -77,7 +78,8 @@ package final class TypeShape: Sendable {
 
     private init(_ root: Any.Type) {
         isPlainData = Self.findsOnlyData(in: root)
-        var (waiting, seen) = ([root], Set<ObjectIdentifier>())
+        var waiting = [root]
+        var seen = Set<ObjectIdentifier>()
         var (signature, holdsObjects) = (UInt64(0), false)
         var orderSignature: UInt64 = 0
         var holdsUnordered = false
