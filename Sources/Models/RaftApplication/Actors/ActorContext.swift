@@ -125,6 +125,9 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
     /// that again. Outside a message's `apply` it does nothing. Below cluster version 5, the key is stored all the same.
     ///
+    /// A refusal is not final if an earlier attempt with that key got no answer. That attempt may still arrive, and be
+    /// applied.
+    ///
     /// Adding a refusal to an existing message is a change of behaviour, so put it under `if context.version`.
     public mutating func refuse() {
         requests.isRefused = true

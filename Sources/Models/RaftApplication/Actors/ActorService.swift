@@ -19,10 +19,25 @@ public protocol ActorService: SendableMetatype {
     /// The number of hosts that hold each group, if there are that many. From 1 to 7; 3 by default.
     static var replicaCount: Int { get }
     /// The `Configuration.applicationVersion` of this release; 0 by default.
+    ///
+    /// It is independent of the cluster version, which belongs to the library. A service that an earlier release of the
+    /// library has begun, and whose cluster version is held, differs in these ways:
+    ///
+    /// - Below 7, effects are not logged. If they contain a `UUID()`, or a release changes them without
+    ///   `if context.version`, a pending one can run under another key.
+    /// - Below 6, the keys of one call's effects follow their order, so do not request effects in a loop over a `Set`.
+    /// - Below 5, replicas that send different messages between actors, as in a loop over a `Set`, can lose one and
+    ///   apply another twice.
+    /// - Below 5, nothing is parked. A message whose name is quarantined for all actors stops all later ones between
+    ///   its two groups. Any other quarantined message goes back to `undelivered`, and is lost if no actor handles it.
+    ///   Quarantined replies wait for `raft held retry replies`.
+    /// - Below 5, a repetition with an idempotency key must have the same bytes. A key is also stored for a refused
+    ///   message.
     static var version: UInt32 { get }
     /// How long a group remembers a caller's idempotency key and the reply to its message; 24 hours by default.
     ///
     /// The value of the host that takes the message counts, not that of the client's build.
+    /// On each replica, a key takes at most 100 bytes plus the size of its reply.
     static var keyLifetime: Duration { get }
     /// Whether JSON may have a number for a `Date`; true by default. Such a number means seconds since 2001.
     ///

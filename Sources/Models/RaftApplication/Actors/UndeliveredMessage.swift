@@ -1,6 +1,17 @@
 internal import RaftCodable
 
 /// An actor's message that was not applied, and never will be: see ``ReplicatedActor/undelivered(_:in:)``.
+///
+/// These are the causes:
+///
+/// - The receiver's kind, the message or its ``ActorReply`` is not listed, or the id is invalid.
+/// - The message is too large, or cannot be encoded.
+/// - Its `requiredVersion` is above the version of the sender's group.
+/// - 100,000 messages or 64 MiB already wait in the sender's group for the receiver's group.
+/// - Too many messages are parked for the receiver or its group: see `docs/reference/limits.md`.
+///
+/// A reply and its request must fit into one message together. Otherwise `undelivered` is called on the replying actor,
+/// and the asking one gets nothing.
 public struct UndeliveredMessage: Sendable {
     /// The actor that it was for.
     public let receiver: ActorAddress

@@ -7,6 +7,8 @@
 /// `{"relative": "https://example.org"}`. A `Date` is seconds since 2001, and a `Duration` the upper and lower 64 bits
 /// of its attoseconds. The commands of `raft` print these forms. So does `actor show` if both forms of a state together
 /// exceed 3 MiB.
+///
+/// A value also keeps its coded form if the readable one would lose something, such as the base of a URL.
 enum ReadableType {
     case decimal, url, date, duration
 

@@ -7,6 +7,11 @@ package import Raft
 /// does not depend on `version` or `requiredVersion` being right.
 ///
 /// Hosts learn of each other at different times, so no entry's result may depend on these rules.
+///
+/// The comparison has these limits:
+/// - It does not see into a type whose coding cannot be examined.
+/// - Actors on single nodes are compared only with the release before.
+/// - If a backup is restored with a later release, that release's new messages do not wait for their version.
 package struct ReaderRules: Sendable {
     /// A release that may be unable to decode a message.
     package enum Reader: Equatable, Sendable {
