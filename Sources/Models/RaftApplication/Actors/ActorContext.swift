@@ -79,6 +79,8 @@ public struct ActorContext<Target: ReplicatedActor> {
     }
 
     /// Like ``send(_:to:)``, and this actor gets the reply as a message.
+    ///
+    /// A reply to a removed actor creates it again, unless you ``refuse()`` the reply.
     public mutating func send<Answer: ActorReply<Target>>(_ message: Answer.Request, to id: String, reply: Answer.Type)
     {
         var request = addressed(message, to: id)
