@@ -7,8 +7,10 @@ internal import Raft
 //     key              u64 index of the sending entry · u64 hash of sender and receiver · u32 count
 //     sent message     route · u64 term, u64 index, i64 time of the sending entry · u32 length and message
 //     text             u16 length · bytes
+//     acknowledgement  u64 that names the sender's outbox · position of the last message · u32 that rises with each
+//                      message that is passed over or takes over the route
 //
-// Hosts also send acknowledgements to each other, so docs/reference/formats.md has their layout.
+// Hosts also send acknowledgements to each other.
 
 extension [UInt8] {
     mutating func put(_ route: MessageRoute) {

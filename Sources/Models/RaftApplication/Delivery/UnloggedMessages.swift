@@ -6,6 +6,9 @@ internal import Raft
 /// A faulty actor may send other messages on each replica and in each replay. So nothing here is numbered by its place in
 /// the queue. The ``Key`` of a message depends only on its own sender, and a correct actor's message has the same one
 /// everywhere. Records cover consecutive ranges of keys, so exactly one has that message, whichever leaders write them.
+///
+/// If all replicas replay at once, two kinds of divergence can go unnoticed: a change in the contents of a message, and
+/// messages after the last logged one.
 struct UnloggedMessages: Sendable {
     /// The order of the messages. It does not depend on the order in which one entry sends to different receivers.
     struct Key: Equatable, Comparable {

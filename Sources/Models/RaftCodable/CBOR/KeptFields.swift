@@ -1,6 +1,10 @@
 /// Tells which fields of some bytes are written again by the value that was decoded from them.
 ///
 /// Fields are counted by their paths. A path leaves out the positions in lists, because a type may write a set in any order.
+///
+/// It is needed if a stored field is missing from one of the `CodingKeys` with which its value is decoded. That happens
+/// if `init(from:)` tries several types, looks at a nested tag first or calls `superDecoder()`, and if `encode(to:)`
+/// adds a computed field. Each decoding then encodes the whole value once more.
 struct KeptFields {
     private struct Path: Hashable {
         /// The number of the path that leads to the map; 0 for the whole value.

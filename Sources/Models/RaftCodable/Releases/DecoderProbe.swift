@@ -8,6 +8,14 @@ internal import RaftPlatform
 /// one copy does all the work that asks the questions, and reports each outcome. This process then finds them ready.
 ///
 /// The copy survives a trap, and begins the work again with what it has learned. If it ends early, the next one continues.
+///
+/// On Linux, a restart forks nothing if the program and its shared Swift libraries have the same build ids as before.
+///
+/// A type stays unchecked if its initializer throws before its first request, its keys are not an enum, or it is stored
+/// as a private type other than that of a property. In the following cases, the start also warns, and keeps what
+/// earlier releases have recorded:
+/// - The initializer traps before that request.
+/// - It waits for another thread, which costs about 9 s, or `fork` fails. The next start tries again.
 final class DecoderProbe {
     /// Why nothing is known about a type.
     struct Failure: Equatable, Sendable {

@@ -1,6 +1,10 @@
 package import Raft
 
 /// What all releases of a program must agree on: initial states, migrations, and the shapes of what is stored. Pure.
+///
+/// The comparison skips initial states above 64 KiB, and kinds and messages of actors that are no longer listed. The
+/// initial state of an application or a plain state machine is compared on a single node, but not on a host of many
+/// groups.
 package struct ReleaseOutline: @unchecked Sendable {
     // @unchecked: the types are only looked at, and their initial states are kept as bytes.
 

@@ -9,6 +9,12 @@ internal import Raft
 ///
 /// A message that finds its outbox full returns to its sender without leaving the group. It waits in a queue here too,
 /// where it delays no other pair.
+///
+/// An actor or a group is *full* at the limits of ``ParkingUsage``. Work for it is then treated as follows:
+/// - A client's message is refused as held, and another actor's message goes back to its sender's `undelivered`.
+/// - A timer waits until there is room.
+/// - A query is served.
+/// - A reply, or a call of `undelivered` or `gaveUp`, is accepted, because it finishes earlier work.
 struct ParkedMessages: Sendable {
     /// By ``AddressedMessage/pair``. None is empty.
     private(set) var queues: [UInt64: Deque<ParkedMessage>] = [:]
