@@ -74,6 +74,9 @@ public struct ActorContext<Target: ReplicatedActor> {
     ///
     /// It waits while the receiver's group has no leader, and messages to other groups continue. `raft group list`
     /// reports messages that have waited for ten seconds, or that fill half of the outbox.
+    ///
+    /// All messages from one group to another share a queue, so the messages of other actors wait behind a whole flood.
+    /// Flow control keeps clients served meanwhile, but a client waits about 30 ms for each group that sends.
     public mutating func send(_ message: some ActorMessage, to id: String) {
         add(addressed(message, to: id), fault: nil)
     }

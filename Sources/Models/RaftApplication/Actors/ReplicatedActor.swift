@@ -17,6 +17,8 @@
 /// An actor exists from its first message until it calls ``ActorContext/remove()``. It is a value without objects in it.
 /// Its state, timers and effects are stored by the names of their properties, and must stay decodable.
 ///
+/// On each replica, an id above 15 bytes takes about 60 bytes plus its length, and a pending timer about 350 bytes.
+///
 /// If a state cannot be read back, its group makes no snapshots, so backups fail, and `raft group list` shows the
 /// error. Roll out a fix, although `raft member may-stop` refuses meanwhile. If a message corrects the actor, clear the
 /// error with `raft snapshot trigger --group`.
@@ -55,6 +57,9 @@ public protocol ReplicatedActor: Codable, Sendable {
 
     /// Called once for each of its messages that cannot be delivered, unless the actor was removed since. Then, and if you do
     /// not implement this method, the message waits for an operator in `raft held list`.
+    ///
+    /// `context.backlog` does not count such parked messages, and the end of a quarantine does not send them again. So
+    /// without this method, run `raft held retry undelivered` after a long quarantine.
     ///
     /// An operator's retry sends the message again. If it has lost its contents, the retry only calls this method
     /// again.

@@ -2,6 +2,10 @@ internal import Raft
 internal import RaftCodable
 
 /// All that the digest of an application covers.
+///
+/// Members that run different releases of a program are compared in two cases: if it is a service of actors, or an
+/// application whose properties and cases are unchanged. Some changes suspend that until the rollout ends, such as a
+/// release with `acceptsChangedReplay`.
 struct DigestedApplication<Machine: Application>: Encodable {
     private enum CodingKeys: CodingKey { case state, time, timers, effects, loggedEffects, messages, keys }
 

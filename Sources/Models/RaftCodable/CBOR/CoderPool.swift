@@ -2,6 +2,8 @@
 ///
 /// A coder may be used again only if nothing refers to it. Its containers hide who does, so the type of the value decides:
 /// see ``TypeForm/isPlainData``. Coders are taken and given back like a stack.
+///
+/// So a value may keep its decoder or a container in a property, but not in a global or static variable.
 struct CoderPool<Coder: AnyObject>: ~Copyable {
     /// A value that needs more coders at once gets new ones.
     private static var capacity: Int { 32 }
