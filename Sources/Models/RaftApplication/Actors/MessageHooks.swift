@@ -9,6 +9,10 @@ internal import RaftCodable
 /// The code returns the reply as a value, and the session encodes it: a reply without a session needs no bytes on a
 /// follower, and the form of `Data` depends on who reads it. Messages with an idempotency key and those from other
 /// actors are decoded first, and then run the same code unspecialized.
+///
+/// With `callgrind`, applying a message without fields took 23,200 instructions with a generic function for each layer,
+/// 9,000 with one generic loop, and 7,400 with a closure for each type of message. Two fields add about 6,000 to the
+/// last two, because of `Codable`. A successor of `Codable` that the compiler can specialize would change this choice.
 @_documentation(visibility: internal)
 public struct MessageHooks: Sendable {
     @usableFromInline let type: any ActorMessage.Type

@@ -4,6 +4,15 @@ internal import Raft
 ///
 /// This is what makes delivery exactly once and in order. A sender repeats a message until it is acknowledged, so the
 /// log may hold it many times. The inbox lets only the next message through, and advances in the entry that applies it.
+///
+/// A recovery may lose committed entries, which the inbox notices in three ways:
+/// - If the receiver has lost entries, the sender's oldest message follows one that is missing. The inbox applies the
+///   message, and counts the lost ones.
+/// - If the sender has lost entries, a message has a higher index but a lower number, because a recovery makes indexes
+///   jump ahead. The inbox applies the message, and counts those that had arrived from the lost entries.
+/// - After the loss of the whole sending group, or a first recovery of it, a message has a far lower index, or another
+///   *origin*, which identifies an outbox. The inbox waits. The sender takes the route over after 30 s in which the
+///   other generation sends nothing.
 struct Inbox: Equatable, Sendable {
     enum Arrival {
         /// It is to be applied.

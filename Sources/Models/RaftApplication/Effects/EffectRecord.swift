@@ -13,7 +13,12 @@ extension ClusterVersion {
 /// are unlogged at the time.
 ///
 /// A record covers whole entries. If two leaders could each log half of a call's effects, in orders of their own, some would
-/// run twice and others never.
+/// run twice and others never. A record that is larger than a command has parts, and counts only with its last one.
+///
+/// Replicas keep the bytes. One that cannot decode an effect carries on, and saves it in snapshots. As leader it holds
+/// that effect.
+///
+/// The entry has 38 bytes, and 16 for each effect besides its value.
 ///
 ///     record  u64 index after which it begins · u64 its last index · effects
 ///     effect  u64 index and u32 number of its id · u32 length and CBOR of its value
