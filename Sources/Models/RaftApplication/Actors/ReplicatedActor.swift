@@ -20,8 +20,8 @@
 /// On each replica, an id above 15 bytes takes about 60 bytes plus its length, and a pending timer about 350 bytes.
 ///
 /// If a state cannot be read back, its group makes no snapshots, so backups fail, and `raft group list` shows the
-/// error. Roll out a fix, although `raft member may-stop` refuses meanwhile. If a message corrects the actor, clear the
-/// error with `raft snapshot trigger --group`.
+/// error. Roll out a fix. If a message corrects the actor, clear the error with
+/// `raft snapshot trigger --group`.
 ///
 /// If `Timer` or `Effect` is not an enum, all its values share one name for a quarantine, such as `account/timer`.
 public protocol ReplicatedActor: Codable, Sendable {
