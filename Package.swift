@@ -308,6 +308,7 @@ if buildsCompatibility {
         released("ActorRelay", ["RaftActors"], settings: []),
         released("ActorDiary", ["RaftActors"], settings: []),
         released("BankBackups", ["RaftRuntime"], settings: []),
+        released("Poll", ["RaftNodes"], settings: []),
         // Runs optimized.
         program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Programs/LongRuns"),
         // The service and the load of .ci/campaigns/actors.

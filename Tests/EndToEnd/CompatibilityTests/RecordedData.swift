@@ -8,7 +8,7 @@ import Testing
 ///
 /// Most are the directories of three killed members, with snapshots and later entries, and a backup.
 enum RecordedData: String, CaseIterable {
-    case server, application, hosts, actors, bundles, work, revocation
+    case server, application, hosts, actors, bundles, work, revocation, nodes
     /// It uses the archive of `server`, so it is recorded after that.
     case outputs
 
@@ -19,6 +19,7 @@ enum RecordedData: String, CaseIterable {
         case .actors, .bundles: "0.4.0"
         case .work, .revocation: "0.5.0"
         case .outputs: "0.6.0"
+        case .nodes: "0.8.0"
         }
     }
 
@@ -34,6 +35,7 @@ enum RecordedData: String, CaseIterable {
         case .bundles: try await RecordedBundles.record(archive)
         case .work: try await RecordedWork.record(archive)
         case .revocation: try await RecordedRevocation.record(archive)
+        case .nodes: try await RecordedNodes.record(archive)
         case .outputs: try await RecordedOutputs.record(in: folder)
         }
     }
@@ -49,6 +51,7 @@ enum RecordedData: String, CaseIterable {
         case .bundles: try await RecordedBundles.verify(archive)
         case .work: try await RecordedWork.verify(archive)
         case .revocation: try await RecordedRevocation.verify(archive)
+        case .nodes: try await RecordedNodes.verify(archive)
         case .outputs: try await RecordedOutputs.verify(in: folder)
         }
     }

@@ -4,17 +4,16 @@ import Testing
 
 @Suite("The data that is recorded for each release", .processes, .serialized, .timeLimit(.minutes(20)))
 struct RecordedDataTests {
-    /// The releases that have such data, oldest first.
+    /// The releases that have such data, oldest first. There is none until its first release is recorded.
     private static func releases(with data: RecordedData) throws -> [String] {
         let text = try String(contentsOf: ReleasedDataTests.folder.appending(path: "../releases.txt"), encoding: .utf8)
         let all = text.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
-        let first = try #require(all.firstIndex(of: data.firstRelease))
-        return Array(all[first...])
+        return Array(all.drop { $0 != data.firstRelease })
     }
 
     @Test(
         "That of the last release opens with every acknowledged write, and takes more", .long,
-        arguments: RecordedData.allCases)
+        arguments: try RecordedData.allCases.filter { try !releases(with: $0).isEmpty })
     func lastRelease(_ data: RecordedData) async throws {
         let release = try #require(try Self.releases(with: data).last)
         try await data.verify(in: ReleasedDataTests.folder.appending(path: release).path)
