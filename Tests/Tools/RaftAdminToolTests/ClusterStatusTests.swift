@@ -87,6 +87,21 @@ struct ClusterStatusTests {
         #expect(few.leader == nil && few.notes.first?.hasPrefix("node 1 hears node 2 as leader, but too few") == true)
     }
 
+    @Test("A member that does not share the others' hold of the versions is named")
+    func partialHold() {
+        var leader = node(1, "leader")
+        var follower = node(2, "follower")
+        func warning() -> String? {
+            ClusterStatus(cluster: "dev", answers: [("h:1", .success(leader)), ("h:2", .success(follower))])
+                .notes.first { $0.hasPrefix("the versions are not held") }
+        }
+        #expect(warning() == nil)
+        leader.holdsVersion = true
+        #expect(warning()?.contains("by node 2,") == true)
+        follower.holdsVersion = true
+        #expect(warning() == nil)
+    }
+
     @Test("Members that hold the versions are named, and so is one that does not catch up")
     func heldAndStalled() {
         var (leader, follower) = (node(1, "leader"), node(2, "follower"))

@@ -140,6 +140,17 @@ package struct ClusterStatus: Hashable {
     /// The members that raise the versions only on request.
     var holders: [NodeID] { nodes.compactMap(\.status).filter(\.holdsVersion).map(\.id) }
 
+    /// Warns of members that would end a hold as soon as they lead; nil if all or none hold the versions.
+    var partialHoldNote: String? {
+        let statuses = nodes.compactMap(\.status)
+        let raisers = statuses.filter { status in
+            !status.holdsVersion && status.members.contains { $0.id == status.id && !$0.isWitness }
+        }
+        guard !holders.isEmpty, !raisers.isEmpty else { return nil }
+        return
+            "the versions are not held by \(raisers.map(\.id).named), and rise when such a node leads; to keep the way back, set RAFT_HOLD_CLUSTER_VERSION=1 there too"
+    }
+
     /// Says who holds the versions; nil if nobody does.
     static func note(ofHolders holders: [NodeID]) -> String? {
         holders.isEmpty
@@ -315,6 +326,7 @@ package struct ClusterStatus: Hashable {
         let members = MemberView(self)
         notes += members.zoneRisks + members.zoneProblems
         if let held = Self.note(ofHolders: holders) { notes.append(held) }
+        if let partialHoldNote { notes.append(partialHoldNote) }
         if let releaseNote { notes.append(releaseNote) }
         if let backupNote { notes.append(backupNote) }
         notes += space?.notes ?? []
