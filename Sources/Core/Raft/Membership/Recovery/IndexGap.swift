@@ -21,8 +21,8 @@ package enum IndexGap {
     /// - Parameter mark: The generation id of the new cluster, or a checksum of its origin.
     static func length(_ mark: UInt64) -> UInt64 { minimum + mark % (minimum << 2) }
 
-    /// Returns the gap of a restore. Each of the first hundred attempts begins above the one before. Higher numbers, such
-    /// as dates, would use up the indexes that way, so they only give different gaps.
+    /// Returns the gap of a restore. Each of the first hundred attempts with one backup begins above the one before.
+    /// Higher numbers, such as dates, would use up the indexes that way, so they only give different gaps.
     static func length(_ mark: UInt64, attempt: UInt64) -> UInt64 {
         guard (1...100).contains(attempt) else { return length(mark ^ (attempt &* 0x9E37_79B9_7F4A_7C15)) }
         return length(mark) + (attempt - 1) * minimum
