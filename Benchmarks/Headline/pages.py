@@ -51,9 +51,9 @@ def server_paragraphs(figures: dict[str, Figures]) -> list[str]:
         floors = " / ".join(map(str, PUT_FLOORS.values()))
         rows.append([f"a put from three zones, ms (floor: {floors})",
                      *(" / ".join(headline(system["put"][zone]) for zone in ZONES) for system in systems)])
-        rows.append(["no puts after the leader's zone is lost, ms", *(headline(system["outage"]["B"]) for system in systems)])
+        rows.append(["pause of puts when the leader's zone is lost, ms", *(headline(system["outage"]["B"]) for system in systems)])
     if restarts := figures.get("restarts"):
-        rows.append([f"failed puts of {restarts['putCount']:,} in a rolling restart",
+        rows.append([f"failed puts of {restarts['putCount']:,} in a rolling restart, each with its own client",
                      *(f"{median(failed):.0f}" for failed in restarts["failed"].values())])
     if "etcd" in (server := figures.get("server", {})):
         for title, row in ("puts", "puts"), ("linearizable reads", "reads"):
@@ -71,7 +71,7 @@ def readme_block(results: Results) -> str:
     paragraphs = [textwrap.fill(f"{origin(list(parts.values()))} {method}", 130)]
     if "library" in figures:
         paragraphs.append(library_table(figures["library"]))
-        paragraphs.append("Each of our writes is applied once. Of the peers' figures, only dragonboat's first includes that.")
+        paragraphs.append("Ours pay for a session, which applies each write once. Of the peers' figures, only dragonboat's first does.")
     paragraphs += server_paragraphs(figures)
     if "wan" in figures:
         paragraphs.append(f"![The wait of each put during a failover]({PICTURE})")
