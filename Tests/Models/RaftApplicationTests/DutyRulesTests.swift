@@ -97,7 +97,9 @@ struct DutyRulesTests {
         _ = rules.ended(first.attempt, failure: "the version is held", now: .seconds(500))
         _ = rules.ended(steps[0].start[0], failure: "cancelled", now: .seconds(500))
         let again = step(&rules, at: 600)
-        #expect(again.start == [] && again.giveUp.map(\.reason) == [first.reason] && first.reason.contains("timed out"))
+        #expect(
+            again.start == [] && again.giveUp.map(\.failure.reason) == [first.failure.reason]
+                && first.failure.reason.contains("timed out"))
     }
 
     @Test("An effect behind many that hang gets its turn")

@@ -11,7 +11,9 @@ private struct Outbox: ReplicatedActor {
     typealias Effect = String
     var failures: [String] = []
 
-    static func limits(of address: String) -> EffectLimits { EffectLimits(maximumAttempts: 3) }
+    static func limits(of address: String) -> EffectLimits {
+        EffectLimits(maximumAttempts: 3, requiredVersion: address == "known" ? 0 : nil)
+    }
 
     mutating func gaveUp(on address: String, reason: String, in context: inout Context) {
         failures.append("\(address): \(reason)")
@@ -73,8 +75,21 @@ struct GivingUpTests {
             try failures(cluster, of: "gone") == [nil, nil, nil] && failures(cluster, of: "reborn") == [[], [], []])
     }
 
-    @Test("A held version does not switch the limit off")
-    func held() throws {
+    @Test("A held version does not switch off a limit of an earlier version")
+    func heldWithEarlierLimit() throws {
+        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        var attemptCount = 0
+        cluster.onEffect(of: Outbox.self) { _, _, _ in
+            attemptCount += 1
+            throw Bounce()
+        }
+        try cluster.send(Outbox.Send(address: "known"), to: "ann")
+        try cluster.advance(by: .seconds(10))
+        #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["known: bounced"], count: 3))
+    }
+
+    @Test("A limit that may be new waits for the version, and the effect is repeated meanwhile")
+    func heldWithNewLimit() throws {
         let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
         var attemptCount = 0
         cluster.onEffect(of: Outbox.self) { _, _, _ in
@@ -82,8 +97,11 @@ struct GivingUpTests {
             throw Bounce()
         }
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")
+        try cluster.advance(by: .seconds(3))
+        #expect(try attemptCount > 3 && failures(cluster, of: "ann") == [[], [], []])
+        try cluster.raiseVersion()
         try cluster.advance(by: .seconds(10))
-        #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
+        #expect(try failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
     }
 
     @Test(

@@ -7,10 +7,19 @@ public struct EffectLimits: Hashable, Sendable {
     public var maximumConcurrent: Int?
     /// The effect is given up after this many failed attempts of one leader. At least 1; nil for no limit.
     public var maximumAttempts: Int?
+    /// The version of your program that has added ``maximumAttempts`` and its `gaveUp`; nil for that of the running release.
+    ///
+    /// Until this version is in use, the effect is repeated beyond its limit. So set it, or each later rollout suspends the limit.
+    public var requiredVersion: UInt32?
 
     public init(queue: String = "", maximumConcurrent: Int? = nil, maximumAttempts: Int? = nil) {
         self.queue = queue
         self.maximumConcurrent = maximumConcurrent
         self.maximumAttempts = maximumAttempts
+    }
+
+    public init(queue: String = "", maximumConcurrent: Int? = nil, maximumAttempts: Int?, requiredVersion: UInt32?) {
+        self.init(queue: queue, maximumConcurrent: maximumConcurrent, maximumAttempts: maximumAttempts)
+        self.requiredVersion = requiredVersion
     }
 }

@@ -57,6 +57,7 @@ final class Duties<Machine: Application>: Sendable {
     private let clock: NodeTime
     private let maximumReportCount: Int
     private let isOnHost: Bool
+    private let version: UInt32
     private let traces: EntryTraces?
     private let logger: Logger
     private let state = Locked(State())
@@ -71,6 +72,7 @@ final class Duties<Machine: Application>: Sendable {
         self.logger = logger
         loop = node.loop
         isOnHost = settings.environment.share != nil
+        version = settings.applicationVersion
         maximumReportCount = min(max((settings.maximumCommandBytes - 16) / 64, 1), 1000)
         receiver = Machine.actorHooks.map {
             MessageReceiver(
@@ -226,6 +228,7 @@ final class Duties<Machine: Application>: Sendable {
         }
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let isWithheld = context.effects.count > 0 && withholdsEffects
+        let versionInUse = context.effects.count > 0 ? node?.withStatus(\.applicationVersion) ?? 0 : 0
         let (step, performer) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
@@ -234,7 +237,7 @@ final class Duties<Machine: Application>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
-                timerHolds: timerHolds,
+                timerHolds: timerHolds, mayGiveUp: { requiredVersion(of: $0) <= versionInUse },
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
@@ -257,9 +260,9 @@ final class Duties<Machine: Application>: Sendable {
                 number: attempt.number, term: term, queue: queue, cause: traces?.span(of: attempt.id.index))
             if let performer { start(attempt, of: effect, as: which, by: performer) }
         }
-        for (attempt, reason) in step.giveUp {
+        for (attempt, failure) in step.giveUp {
             if let effect = context.effects[attempt.id], holdIfRefused(effect, attempt.id, in: term) { continue }
-            giveUp(attempt, because: reason, in: term)
+            giveUp(attempt, after: failure, in: term)
         }
         if let id = step.stuck.first, isTimeToWarn(now) {
             logger.warning(
@@ -381,9 +384,17 @@ final class Duties<Machine: Application>: Sendable {
         }
     }
 
-    private func giveUp(_ attempt: DutyRules.Attempt, because reason: String, in term: Term) {
+    /// The version from which an effect may be given up. Unless the program says otherwise, its `gaveUp` may be new in this
+    /// release: an earlier one would not call it, and it may need this version's migration.
+    private func requiredVersion(of limits: EffectLimits) -> UInt32 {
+        max(limits.requiredVersion ?? version, Machine.firstVersion)
+    }
+
+    private func giveUp(_ attempt: DutyRules.Attempt, after failure: DutyRules.Failure, in term: Term) {
+        let reason = failure.reason
         let command = HostedCommand<Machine.Command>(
-            .repair(.unstamped, .giveUp(attempt.id, reason: reason)), requiredVersion: Machine.firstVersion)
+            .repair(.unstamped, .giveUp(attempt.id, reason: reason)),
+            requiredVersion: requiredVersion(of: failure.limits))
         node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             if result.failure == nil { logger.notice("effect \(attempt.id) is given up: \(reason)") }
             ended(attempt, in: term, result.failure.map { RaftError($0.code, "it cannot be given up: \($0.message)") })

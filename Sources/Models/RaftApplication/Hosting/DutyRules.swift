@@ -12,7 +12,7 @@ struct DutyRules {
         /// The queue of each of these.
         var queues: [String] = []
         /// Effects that have no attempt left. The entry that says so takes the place of an attempt.
-        var giveUp: [(attempt: Attempt, reason: String)] = []
+        var giveUp: [(attempt: Attempt, failure: Failure)] = []
         /// Effects whose attempts have ignored their cancellation, and have lost their slots.
         var stuck: [EffectID] = []
         /// Look again after this time, even if nothing is applied.
@@ -76,17 +76,19 @@ struct DutyRules {
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
     ///   - timerHolds: nil if entries cannot name holds.
+    ///   - mayGiveUp: false while the version that a limit needs is not in use. The effect is then repeated beyond its limit.
     ///   - limits: asked once for each of the ``newEffects(in:)`` that is not held.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
         slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds? = nil,
+        mayGiveUp: (EffectLimits) -> Bool = { _ in true },
         limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
         let patience = min(timeout, .seconds(1 << 30)) + Self.grace
         var step = Step(stuck: abandon(before: now - patience, now: now))
         enqueue(context, limits)
         for name in queues.keys.sorted() {
-            fillSlots(of: name, context, slotCount: slotCount, now: now, &step)
+            fillSlots(of: name, context, slotCount: slotCount, mayGiveUp: mayGiveUp, now: now, &step)
         }
         var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
@@ -186,8 +188,8 @@ struct DutyRules {
     }
 
     private mutating func fillSlots<Machine>(
-        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, now: Instant,
-        _ step: inout Step
+        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, mayGiveUp: (EffectLimits) -> Bool,
+        now: Instant, _ step: inout Step
     ) {
         while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
             guard context.effects[id] != nil else {
@@ -199,8 +201,9 @@ struct DutyRules {
             running[id] = (attempt.number, now, limits)
             queues[name]?.takeSlot(isRetry: attempt.number > 1)
             earliestStart = earliestStart ?? now
-            if let failure = failures[id], failure.isFinal {
-                step.giveUp.append((attempt, failure.reason))
+            let mayRepeat = !mayGiveUp(limits) && stuckCounts[id] != Self.maximumStuckCount
+            if let failure = failures[id], failure.isFinal, !mayRepeat {
+                step.giveUp.append((attempt, failure))
             } else {
                 step.start.append(attempt)
                 step.queues.append(name)

@@ -1,5 +1,5 @@
 /// Invariant R2: Holding a version is harmless. A service that begins with a held version has the newest cluster version,
-/// and an effect is given up after its `maximumAttempts` at every step of a rollout.
+/// and an effect is given up at every step of a rollout if the `requiredVersion` of its limit is in use.
 struct HeldRelease: Episode {
     let world: ServiceWorld
 

@@ -34,7 +34,9 @@ struct Kiosk: ReplicatedActor, Equatable {
     var returned: [Int] = []
     var givenUp: [Int] = []
 
-    static func limits(of order: Int) -> EffectLimits { EffectLimits(maximumAttempts: maximumAttempts) }
+    static func limits(of order: Int) -> EffectLimits {
+        EffectLimits(maximumAttempts: maximumAttempts, requiredVersion: 0)
+    }
 
     mutating func gaveUp(on order: Int, reason: String, in context: inout Context) { givenUp.append(order) }
 
