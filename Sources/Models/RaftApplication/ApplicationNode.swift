@@ -175,7 +175,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         try await raft.read(consistency, timeout: timeout) { try body($0.application) }
     }
 
-    /// Waits until the state meets a condition: see ``ReplicatedState/until(_:within:_:)``.
+    /// Waits until the state meets a condition: see `ReplicatedState.until(_:within:_:)`.
     @discardableResult
     public func until(
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -184,7 +184,7 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         try await state.until(consistency, within: timeout, condition)
     }
 
-    /// A part of the state, and each change of it: see ``ReplicatedState/changes(_:of:)``.
+    /// A part of the state, and each change of it: see `ReplicatedState.changes(_:of:)`.
     public func changes<Value: Equatable & Sendable>(
         _ consistency: ReadConsistency = .linearizable, of part: @escaping @Sendable (borrowing Machine) -> Value
     ) -> AsyncThrowingStream<Observed<Value>, any Error> {

@@ -74,7 +74,9 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
     ///
     /// The output may also be `Void` or, with RaftCodable, any `Codable` value or a `Result` of such values.
     ///
-    /// - Parameter timeout: How long to keep trying.
+    /// - Parameters:
+    ///   - command: What every member applies.
+    ///   - timeout: How long to keep trying.
     /// - Throws: An error whose ``RaftError/outcome`` covers all attempts. If it is unknown, the command may have been
     ///   applied or may be later, but never twice.
     ///   - ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/cancelled``, ``RaftError/Code/stopped``, or

@@ -78,7 +78,7 @@ extension SnapshotManifest {
     private static let versions: (plain: UInt8, withSessions: UInt8) = (1, 2)
 
     /// Encodes the manifest. The bytes are the same on every machine, on the wire and at the end of a snapshot file.
-    /// docs/reference/formats.md has their layout. A new version must keep what ``EncodedManifest`` reads.
+    /// docs/reference/formats.md has their layout. A new version must keep what `EncodedManifest` reads.
     public var encoded: [UInt8] {
         var bytes: [UInt8] = [sessionBytes == 0 ? Self.versions.plain : Self.versions.withSessions]
         bytes.put(id.builder.rawValue)

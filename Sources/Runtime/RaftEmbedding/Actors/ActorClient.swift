@@ -13,7 +13,7 @@ public final class ActorClient<Service: ActorService>: Sendable {
 
     /// Connects with the first call. Call ``close()`` in the end, or use ``withActorClient(_:endpoints:tls:options:_:)``.
     ///
-    /// The parameters and errors are those of ``ClusterClient/init(endpoints:tls:options:)``. Any one host is enough.
+    /// The parameters and errors are those of `ClusterClient.init(endpoints:tls:options:)`. Any one host is enough.
     public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
         let read: @Sendable () throws(RaftError) -> TLSContext = { () throws(RaftError) in try TLSContext(tls) }
         try self.init(endpoints: endpoints, options: options, client: read, administrator: read)

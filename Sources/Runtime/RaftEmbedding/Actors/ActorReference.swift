@@ -69,7 +69,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         }
     }
 
-    /// Waits until the answer to a query meets a condition: see ``ClusterClient/until(_:_:within:_:)``.
+    /// Waits until the answer to a query meets a condition: see `ClusterClient.until(_:_:within:_:)`.
     @discardableResult
     public func until<Asked: ActorQuery<Target>>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -80,7 +80,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
         }
     }
 
-    /// The answer to a query, and then each one that differs: see ``ClusterClient/changes(_:of:)``.
+    /// The answer to a query, and then each one that differs: see `ClusterClient.changes(_:of:)`.
     public func changes<Asked: ActorQuery<Target>>(
         _ consistency: ReadConsistency = .linearizable, of query: Asked
     ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> {

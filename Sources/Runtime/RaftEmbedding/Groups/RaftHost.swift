@@ -45,7 +45,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
     /// Returns a client for a group on any host. It needs no certificate of its own, and ends with the host.
     ///
-    /// It may send every command, and every query whose type the ``ClientRules`` name.
+    /// It may send every command, and every query whose type the `ClientRules` name.
     ///
     /// It does not matter what the rule for a query returns. So `clients.allow(Q.self) { _, _ in false }` allows a
     /// query for hosts alone.

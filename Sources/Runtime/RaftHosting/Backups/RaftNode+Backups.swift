@@ -21,13 +21,13 @@ extension RaftNode {
     ///   - timeout: How long this node may take to apply all acknowledged writes. Making and writing the snapshot has no limit.
     /// - Returns: The last entry in the backup, and the size of its state.
     /// - Throws:
-    ///   - ``RaftError/Code/notLeader`` while there is no leader, ``RaftError/Code/deadlineExceeded``,
-    ///     ``RaftError/Code/unavailable``, ``RaftError/Code/overloaded``: the node cannot confirm that it has every write.
-    ///   - ``RaftError/Code/snapshotFailed`` at a witness, or if the state machine makes no snapshot.
-    ///   - ``RaftError/Code/storage``, ``RaftError/Code/outOfSpace``, ``RaftError/Code/corrupt``: the file cannot be written
+    ///   - `RaftError.Code.notLeader` while there is no leader, `RaftError.Code.deadlineExceeded`,
+    ///     `RaftError.Code.unavailable`, `RaftError.Code.overloaded`: the node cannot confirm that it has every write.
+    ///   - `RaftError.Code.snapshotFailed` at a witness, or if the state machine makes no snapshot.
+    ///   - `RaftError.Code.storage`, `RaftError.Code.outOfSpace`, `RaftError.Code.corrupt`: the file cannot be written
     ///     or verified.
-    ///   - ``RaftError/Code/invalidConfiguration`` for a node that was assembled from parts, or is a replica on a host.
-    ///   - ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
+    ///   - `RaftError.Code.invalidConfiguration` for a node that was assembled from parts, or is a replica on a host.
+    ///   - `RaftError.Code.stopped`, `RaftError.Code.cancelled`.
     @discardableResult
     public func saveBackup(
         to path: String, replacing: Bool = false, timeout: Duration = RaftNode.defaultTimeout
