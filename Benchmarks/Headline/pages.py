@@ -49,7 +49,7 @@ def server_paragraphs(figures: dict[str, Figures]) -> list[str]:
     if wan := figures.get("wan"):
         systems = [wan[system] for system in system_names(wan)]
         floors = " / ".join(map(str, PUT_FLOORS.values()))
-        rows.append([f"a put from three zones, ms (floor: {floors})",
+        rows.append([f"a put from each of three zones, ms (the round trips alone take {floors})",
                      *(" / ".join(headline(system["put"][zone]) for zone in ZONES) for system in systems)])
         rows.append(["pause of puts when the leader's zone is lost, ms", *(headline(system["outage"]["B"]) for system in systems)])
     if restarts := figures.get("restarts"):
@@ -71,7 +71,7 @@ def readme_block(results: Results) -> str:
     paragraphs = [textwrap.fill(f"{origin(list(parts.values()))} {method}", 130)]
     if "library" in figures:
         paragraphs.append(library_table(figures["library"]))
-        paragraphs.append("Ours pay for a session, which applies each write once. Of the peers' figures, only dragonboat's first does.")
+        paragraphs.append("Our writes use sessions, which apply each one once. The peers' do not, except dragonboat's in the first row.")
     paragraphs += server_paragraphs(figures)
     if "wan" in figures:
         paragraphs.append(f"![The wait of each put during a failover]({PICTURE})")
