@@ -34,6 +34,22 @@ struct TrapTests {
         }
     }
 
+    private struct Till: Application, Codable {
+        typealias Effect = Int
+        var outcome: String?
+
+        static func limits(of effect: Int) -> EffectLimits { EffectLimits(maximumAttempts: 1) }
+
+        mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
+            if command.amount > 0 { context.request(command.amount) } else { outcome = "paid" }
+            return 0
+        }
+
+        mutating func gaveUp(on effect: Int, id: EffectID, reason: String, in context: inout Context) {
+            outcome = reason
+        }
+    }
+
     /// The process that traps runs the test again, and must use the same directory.
     private func directory(_ name: String) -> String {
         let owner = ProcessInfo.processInfo.environment["RAFT_TRAP_MARK"] == nil ? getpid() : getppid()
@@ -84,6 +100,25 @@ struct TrapTests {
         Shares.divisor.withLock { $0 = 2 }
         let total = try await add(0, inVersion: 3)
         #expect(total == 4)
+    }
+
+    @Test("A handler that is watched for traps uses up no attempt while its call waits for a rollout")
+    func excusedAttempt() async throws {
+        let (lab, directory) = (try RuntimeLab(), directory("excused"))
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        try await withRaftNode(
+            id: 1, directory: directory, application: Till(), listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger
+        ) { node in
+            try await node.untilLeader()
+            async let _: Void = node.performEffects { _, _, attempt in
+                guard attempt.number > 2 else { throw RaftError(.unsupportedByMembers, "it is new") }
+                try await node.propose(.init(amount: 0))
+            }
+            try await node.propose(.init(amount: 5))
+            try await node.until { $0.outcome != nil }
+            #expect(try await node.read { $0.outcome } == "paid")
+        }
     }
 
     @Test("An effect that traps in a callback is held after its second trap")

@@ -40,7 +40,9 @@ package struct EffectRunner: Sendable {
                     guard let traps else { return try await perform(effect, id, which) }
                     try await traps.runTask(subject) {
                         do { try await perform(effect, id, which) } catch {
-                            throw error is CancellationError ? error : DescribedError(description: "\(error)")
+                            // The kinds of the library's own errors decide whether the attempt counts.
+                            if error is CancellationError || error is any CallFailure { throw error }
+                            throw DescribedError(description: "\(error)")
                         }
                     }
                 }
