@@ -122,6 +122,24 @@ struct GivingUpTests {
         #expect(try attemptCount == 7 && failures(cluster, of: "ann").first == ["bad: bounced"])
     }
 
+    @Test(
+        "Beyond a limit that has waited, an attempt whose call had to wait too is repeated, and the last error is reported",
+        arguments: [true, false])
+    func refusedBeyondLimit(succeeds: Bool) throws {
+        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        var failure: (any Error)? = Bounce()
+        cluster.onEffect(of: Outbox.self) { _, _, _ in if let failure { throw failure } }
+        try cluster.send(Outbox.Send(address: "bad"), to: "ann")
+        try cluster.advance(by: .seconds(3))
+        failure = RaftError(.unsupportedByMembers, "it is new")
+        try cluster.advance(by: .seconds(5))
+        try cluster.raiseVersion()
+        failure = succeeds ? nil : RaftError(.cancelled, "it is late")
+        try cluster.advance(by: .seconds(40))
+        #expect(try failures(cluster, of: "ann").first == (succeeds ? [] : failure.map { ["bad: \($0)"] }))
+        #expect(cluster.effects(of: Outbox.self).map(\.effect) == (succeeds ? ["bad"] : []))
+    }
+
     @Test("A skipped entry ends the effect without telling the application, so it is not proposed again")
     func skipped() throws {
         typealias Entry = HostedCommand<ActorGroup<Post>.Command>

@@ -28,8 +28,10 @@ struct DutyRules {
         var limits = EffectLimits()
         /// How many of the attempts do not count towards the limit.
         var excusedCount = 0
+        /// Whether the last attempt is one of them. Its work outside may have succeeded, so it is repeated even beyond the limit.
+        var isExcused = false
 
-        var isFinal: Bool { limits.maximumAttempts.map { count - excusedCount >= $0 } ?? false }
+        var isFinal: Bool { !isExcused && limits.maximumAttempts.map { count - excusedCount >= $0 } ?? false }
     }
 
     static let pauses = Duration.milliseconds(100)...Duration.seconds(30)
@@ -45,7 +47,7 @@ struct DutyRules {
     private let maximumReportCount: Int
     /// The last effect that was put into its queue.
     private var cursor: EffectID?
-    private var running: [EffectID: (number: Int, since: Instant, limits: EffectLimits)] = [:]
+    private var running: [EffectID: (number: Int, since: Instant, limits: EffectLimits, givesUp: Bool)] = [:]
     private var queues: [String: EffectQueue] = [:]
     /// Of the effects in the queues, as far as they say more than the queue's name.
     private var ownLimits: [EffectID: EffectLimits] = [:]
@@ -198,11 +200,12 @@ struct DutyRules {
             }
             let limits = ownLimits[id] ?? EffectLimits(queue: name)
             let attempt = Attempt(id: id, number: (failures[id]?.count ?? 0) + 1)
-            running[id] = (attempt.number, now, limits)
             queues[name]?.takeSlot(isRetry: attempt.number > 1)
             earliestStart = earliestStart ?? now
             let mayRepeat = !mayGiveUp(limits) && stuckCounts[id] != Self.maximumStuckCount
-            if let failure = failures[id], failure.isFinal, !mayRepeat {
+            let givesUp = failures[id]?.isFinal == true && !mayRepeat
+            running[id] = (attempt.number, now, limits, givesUp)
+            if givesUp, let failure = failures[id] {
                 step.giveUp.append((attempt, failure))
             } else {
                 step.start.append(attempt)
@@ -225,7 +228,7 @@ struct DutyRules {
     /// - Parameter isExcused: whether the failure says nothing about the effect, so that it uses up no attempt.
     mutating func ended(_ attempt: Attempt, failure: String?, isExcused: Bool = false, now: Instant) -> Duration? {
         let id = attempt.id
-        guard let (number, _, limits) = running[id], number == attempt.number else {
+        guard let (number, _, limits, givesUp) = running[id], number == attempt.number else {
             guard let count = stuckCounts[id] else { return nil }
             if count == Self.maximumStuckCount, let failure = failures[id], !failure.isFinal {
                 retry(id, failure.limits, at: now)
@@ -241,13 +244,16 @@ struct DutyRules {
             return nil
         }
         var pause = min(Self.pauses.lowerBound * (1 << min(attempt.number - 1, 16)), Self.pauses.upperBound)
+        var noted = failures[id] ?? Failure(count: 0, reason: "")
+        let wasFinal = noted.isFinal
+        (noted.count, noted.limits) = (attempt.number, limits)
         // If the entry that gives up has failed, the application must still learn why the effect has.
-        let final = failures[id].flatMap { $0.isFinal ? $0.reason : nil }
-        let noted = Failure(
-            count: attempt.number, reason: final ?? failure.cut(toBytes: 300), limits: limits,
-            excusedCount: (failures[id]?.excusedCount ?? 0) + (isExcused && final == nil ? 1 : 0))
+        if !givesUp {
+            (noted.reason, noted.isExcused) = (failure.cut(toBytes: 300), isExcused)
+            if isExcused { noted.excusedCount += 1 }
+        }
         failures[id] = noted
-        if noted.isFinal, final == nil { pause = .zero }
+        if noted.isFinal, !wasFinal { pause = .zero }
         if noted.isFinal || stuckCounts[id] != Self.maximumStuckCount { retry(id, limits, at: now + pause) }
         return pause
     }
