@@ -23,12 +23,14 @@ extension Workload {
         client.lane.append(command)
         guard client.lane.count == 1 else { return }
         scheduler.schedule(after: Int64(draw(draw(2) == 0 ? 100_000 : 30_000_000))) { [self] in
-            // The checker may have been told that a command which the client has given up had no effect.
-            var rest = exchange(&client.lane, with: []).filter { !$0.isOver || $0.output != nil }[...]
+            // The checker may have been told that a command which the client has given up had no effect. A command can be
+            // in the lane twice, and a node that refuses the first at once can make the client give up.
+            let isWanted = { (command: Command) in !command.isOver || command.output != nil }
+            var rest = exchange(&client.lane, with: []).filter(isWanted)
             while !rest.isEmpty {
-                let part = rest.prefix(draw(3) == 0 ? 1 + Int(draw(UInt64(rest.count))) : rest.count)
-                rest = rest.dropFirst(part.count)
-                send(Array(part), client)
+                let count = draw(3) == 0 ? 1 + Int(draw(UInt64(rest.count))) : rest.count
+                send(Array(rest.prefix(count)), client)
+                rest = rest.dropFirst(count).filter(isWanted)
             }
         }
     }
