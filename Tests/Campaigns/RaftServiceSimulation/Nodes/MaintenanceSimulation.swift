@@ -90,12 +90,32 @@ package final class MaintenanceSimulation {
             for _ in 0..<pick([1, 10, 30]) { try writeMuch() }
         }
         for _ in 0..<30 { try writeMuch() }
-        if let leader, leader.node?.status.logShortage != nil, let error = try world.failure(ofWriteAt: leader),
-            error.code == .outOfSpace, !error.isQuorumFull, !waitsForZone(leader)
-        {
-            throw world.failed("N3", "all disks are full, but a client would repeat its write: \(error)")
+        var refusal = try temporaryRefusal()
+        if refusal != nil, awaitsFullFollower() {
+            // The leader gives up on a silent voter after two seconds, which is well before a write's timeout.
+            try world.run(for: .seconds(3))
+            refusal = try temporaryRefusal()
+        }
+        if let refusal {
+            throw world.failed("N3", "all disks are full, but a client would repeat its write: \(refusal)")
         }
         for node in world.nodes { node.freeDisk() }
+    }
+
+    /// Tries a write at a full leader. Returns the refusal if a client would repeat the write.
+    private func temporaryRefusal() throws -> RaftError? {
+        guard let leader, leader.node?.status.logShortage != nil, let error = try world.failure(ofWriteAt: leader),
+            error.code == .outOfSpace, !error.isQuorumFull, !waitsForZone(leader)
+        else { return nil }
+        return error
+    }
+
+    /// A full follower may be unable to store a new leader's term, and then it does not answer. At first the leader cannot
+    /// tell it from a slow voter that has room and could take over.
+    private func awaitsFullFollower() -> Bool {
+        guard let status = leader?.node?.status else { return false }
+        let unknown = status.peers.filter { $0.matchIndex == 0 }.map(\.id)
+        return world.nodes.contains { unknown.contains($0.id) && $0.node?.status.logShortage != nil }
     }
 
     /// Writes wait while they lack a zone for their copies. The other voters then store nothing, so they never notice that
