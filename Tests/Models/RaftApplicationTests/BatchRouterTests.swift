@@ -21,7 +21,7 @@ struct BatchRouterTests {
     private func ways(leader: NodeID?, unreachable: [NodeID] = [3], isForwarded: Bool = false) -> [NodeID?] {
         let network = FailingNetwork()
         let router = BatchRouter(network, seed: 1) { _ in
-            Detour(from: 1, unreachable: unreachable, voters: [1, 2] + unreachable, leader: leader)
+            Detour(from: 1, unreachable: unreachable, knownHosts: [2], voters: [1, 2] + unreachable, leader: leader)
         }
         let errors = Locked<[RaftError.Code?]>([])
         router.send([EncodedDelivery(entry: [1])], toGroup: 0, isForwarded: isForwarded) { result in
@@ -29,6 +29,14 @@ struct BatchRouterTests {
         }
         #expect(errors.withLock { $0 } == [.unavailable])
         return network.ways.withLock { $0 }
+    }
+
+    @Test("A replica that hears no leader also asks hosts that it does not know as voters")
+    func replacedVoters() {
+        func hosts(leader: NodeID?) -> [NodeID]? {
+            Detour(from: 1, unreachable: [3], knownHosts: [2, 6], voters: [1, 2, 3], leader: leader)?.hosts
+        }
+        #expect(hosts(leader: nil) == [2, 6] && hosts(leader: 3) == [2])
     }
 
     @Test("The detour comes first only if the leader is out of reach, and the error is that of the direct way")

@@ -10,9 +10,10 @@ package struct Detour: Equatable, Sendable {
     /// For a host that has a replica of the group. Nil if it reaches all others and hears the leader.
     ///
     /// - Parameter leader: the one that this replica hears. It hears none if only the link from the leader is broken.
-    package init?(from host: NodeID, unreachable: [NodeID], voters: [NodeID], leader: NodeID?) {
+    package init?(from host: NodeID, unreachable: [NodeID], knownHosts: [NodeID], voters: [NodeID], leader: NodeID?) {
         guard !unreachable.isEmpty || leader == nil else { return nil }
-        hosts = Set(voters).subtracting(unreachable + [host]).sorted()
+        // Without a leader, the replica may not have learned that it and the voters that it knows were replaced.
+        hosts = Set(leader == nil ? voters + knownHosts : voters).subtracting(unreachable + [host]).sorted()
         comesFirst = leader.map(unreachable.contains) ?? !unreachable.isEmpty
     }
 

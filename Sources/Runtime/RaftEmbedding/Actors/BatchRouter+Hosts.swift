@@ -12,12 +12,14 @@ extension BatchRouter {
 
 extension GroupHost {
     fileprivate func detour(to name: String) -> Detour? {
-        let unreachable = status.unreachableHosts
+        let (unreachable, known) = (status.unreachableHosts, status.reachedHosts)
         guard let replica = group(name)?.node else {
-            return Detour(from: id, unreachable: unreachable, knownHosts: status.reachedHosts)
+            return Detour(from: id, unreachable: unreachable, knownHosts: known)
         }
         return replica.withStatus {
-            Detour(from: id, unreachable: unreachable, voters: $0.configuration?.voters ?? [], leader: $0.leader?.id)
+            Detour(
+                from: id, unreachable: unreachable, knownHosts: known, voters: $0.configuration?.voters ?? [],
+                leader: $0.leader?.id)
         }
     }
 }
