@@ -246,10 +246,12 @@ struct DutyRules {
         var pause = min(Self.pauses.lowerBound * (1 << min(attempt.number - 1, 16)), Self.pauses.upperBound)
         var noted = failures[id] ?? Failure(count: 0, reason: "")
         let wasFinal = noted.isFinal
-        (noted.count, noted.limits) = (attempt.number, limits)
+        noted.count = attempt.number
+        noted.limits = limits
         // If the entry that gives up has failed, the application must still learn why the effect has.
         if !givesUp {
-            (noted.reason, noted.isExcused) = (failure.cut(toBytes: 300), isExcused)
+            noted.reason = failure.cut(toBytes: 300)
+            noted.isExcused = isExcused
             if isExcused { noted.excusedCount += 1 }
         }
         failures[id] = noted

@@ -12,7 +12,9 @@ extension BatchRouter {
 
 extension GroupHost {
     fileprivate func detour(to name: String) -> Detour? {
-        let (unreachable, known) = (status.unreachableHosts, status.reachedHosts)
+        let status = status
+        let unreachable = status.unreachableHosts
+        let known = status.reachedHosts
         guard let replica = group(name)?.node else {
             return Detour(from: id, unreachable: unreachable, knownHosts: known)
         }
