@@ -173,6 +173,21 @@ struct TidyTests {
         }
     }
 
+    @Test("No test that listens on a port shares its threads with the simulations")
+    func heavyListeners() {
+        let suites = SourceFile.all(under: "Tests").filter { file in
+            file.lines.contains { $0.hasPrefix("@Suite(") && $0.contains(", .heavy") }
+        }
+        #expect(suites.count > 50)
+        for file in suites {
+            for (number, text) in file.code where text.contains("Ports" + ".free(") {
+                breach(
+                    file.path, number, "a heavy suite takes a port, though its tasks may wait minutes for a thread",
+                    cure: "Move the test to a suite with the trait `.live`.")
+            }
+        }
+    }
+
     @Test("No unfinished code is left")
     func unfinished() {
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]
