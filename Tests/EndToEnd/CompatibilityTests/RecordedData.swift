@@ -8,18 +8,19 @@ import Testing
 ///
 /// Most are the directories of three killed members, with snapshots and later entries, and a backup.
 enum RecordedData: String, CaseIterable {
-    case server, application, hosts, actors, bundles, work, revocation, nodes
+    case server, application, hosts, actors, bundles, work, revocation, nodes, witness
     /// It uses the archive of `server`, so it is recorded after that.
     case outputs
 
-    /// The oldest release with such an archive. Those of 0.1.0 and 0.2.0 have another form.
-    var firstRelease: String {
+    /// The oldest release with such an archive; nil if only that of the last release is kept. Those of 0.1.0 and 0.2.0 have
+    /// another form.
+    var firstRelease: String? {
         switch self {
         case .server, .application, .hosts: "0.3.0"
         case .actors, .bundles: "0.4.0"
         case .work, .revocation: "0.5.0"
-        case .outputs: "0.6.0"
-        case .nodes: "0.8.0"
+        case .nodes, .witness: "0.8.0"
+        case .outputs: nil
         }
     }
 
@@ -36,6 +37,7 @@ enum RecordedData: String, CaseIterable {
         case .work: try await RecordedWork.record(archive)
         case .revocation: try await RecordedRevocation.record(archive)
         case .nodes: try await RecordedNodes.record(archive)
+        case .witness: try await RecordedWitness.record(archive)
         case .outputs: try await RecordedOutputs.record(in: folder)
         }
     }
@@ -52,6 +54,7 @@ enum RecordedData: String, CaseIterable {
         case .work: try await RecordedWork.verify(archive)
         case .revocation: try await RecordedRevocation.verify(archive)
         case .nodes: try await RecordedNodes.verify(archive)
+        case .witness: try await RecordedWitness.verify(archive)
         case .outputs: try await RecordedOutputs.verify(in: folder)
         }
     }

@@ -4,26 +4,29 @@ import Testing
 
 @Suite("The data that is recorded for each release", .processes, .serialized, .timeLimit(.minutes(20)))
 struct RecordedDataTests {
-    /// The releases that have such data, oldest first. There is none until its first release is recorded.
-    private static func releases(with data: RecordedData) throws -> [String] {
+    /// A kind of data, and the folder of the release that has written it.
+    struct Recording: CustomTestStringConvertible {
+        let data: RecordedData
+        let folder: String
+
+        var testDescription: String { "\(folder)/\(data)" }
+    }
+
+    private static func recordings() throws -> [Recording] {
         let text = try String(contentsOf: ReleasedDataTests.folder.appending(path: "../releases.txt"), encoding: .utf8)
-        let all = text.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
-        return Array(all.drop { $0 != data.firstRelease })
-    }
-
-    @Test(
-        "That of the last release opens with every acknowledged write, and takes more", .long,
-        arguments: try RecordedData.allCases.filter { try !releases(with: $0).isEmpty })
-    func lastRelease(_ data: RecordedData) async throws {
-        let release = try #require(try Self.releases(with: data).last)
-        try await data.verify(in: ReleasedDataTests.folder.appending(path: release).path)
-    }
-
-    @Test("So does that of every earlier release", .long, arguments: RecordedData.allCases)
-    func earlierReleases(_ data: RecordedData) async throws {
-        for release in try Self.releases(with: data).dropLast() {
-            try await data.verify(in: ReleasedDataTests.folder.appending(path: release).path)
+        let releases = text.split(separator: "\n").map { line in String(line.prefix { $0 != " " }) }
+        var recordings: [Recording] = []
+        for data in RecordedData.allCases {
+            let folders = data.firstRelease.map { first in releases.drop { $0 != first } } ?? releases.suffix(1)
+            recordings += folders.map { Recording(data: data, folder: $0) }
         }
+        // 0.8.0 is the last release that could be held at cluster version 1, and at format 3 of a host's directory.
+        return recordings + [.application, .hosts, .work].map { Recording(data: $0, folder: "0.8.0/held") }
+    }
+
+    @Test("It opens with every acknowledged write, and takes more", .long, arguments: try recordings())
+    func opens(_ recording: Recording) async throws {
+        try await recording.data.verify(in: ReleasedDataTests.folder.appending(path: recording.folder).path)
     }
 
     @Test(

@@ -2,7 +2,7 @@ internal import RaftPlatform
 
 /// Which program this is.
 package enum Release {
-    package static let version = "0.8.0"
+    package static let version = "0.9.0"
 
     /// The version, with the build if the linker has recorded one.
     package static let description = build.map { "\(version) (build \($0))" } ?? version
