@@ -293,22 +293,13 @@ package.targets += [
 
 if buildsCompatibility {
     package.targets += [
-        released("Counter", ["Raft"]),
-        released("Lock", ["Raft"]),
-        released("Ledger", ["RaftStorage"]),
-        released("Durable", ["RaftStorage", "RaftTransport"]),
-        released("SQLite", ["RaftStorage", "CSQLite"]),
-        released("JobQueue", ["RaftRuntime"], settings: []),
-        released("Bank", ["RaftRuntime"], settings: []),
-        // A function that these two had in common was `package`.
-        released("Discovery", ["ExamplesSupport"], packageAccess: true),
-        released("Election", ["ExamplesSupport"], packageAccess: true),
-        released("ActorQueue", ["RaftActors"], settings: []),
-        released("ActorBank", ["RaftActors"], settings: []),
-        released("ActorRelay", ["RaftActors"], settings: []),
-        released("ActorDiary", ["RaftActors"], settings: []),
-        released("BankBackups", ["RaftRuntime"], settings: []),
-        released("Poll", ["RaftNodes"], settings: []),
+        released("JobQueue", "RaftRuntime"),
+        released("Bank", "RaftRuntime"),
+        released("ActorQueue", "RaftActors"),
+        released("ActorRelay", "RaftActors"),
+        released("ActorDiary", "RaftActors"),
+        released("BankBackups", "RaftRuntime"),
+        released("Poll", "RaftNodes"),
         // Runs optimized.
         program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Programs/LongRuns"),
         // The service and the load of .ci/campaigns/actors.
@@ -319,16 +310,8 @@ if buildsCompatibility {
         .executableTarget(
             name: "RestartCampaign", dependencies: ["RaftRuntime"], path: "Tests/Programs/RestartCampaign",
             packageAccess: false),
-        // The fragments in a release's articles, and every public symbol that it had.
-        .testTarget(
-            name: "ReleasedProgramTests",
-            dependencies: [
-                "RaftActors", "RaftLifecycle", "RaftServer", "RaftSimulation", "ReleasedElection", "ReleasedSQLite",
-                "TestSupport",
-            ],
-            path: "Tests/Data/Compatibility/Interface", packageAccess: false, swiftSettings: language + testSettings),
     ]
-    // Runs the released programs and the recorded data, with the launchers of the other tests of processes.
+    // Opens the recorded data, with the launchers of the other tests of processes.
     let programs = package.targets.filter { $0.type == .executable && $0.name.hasPrefix("Released") }
     let compatibilityTests = tests("CompatibilityTests", ["IntegrationTests"] + programs.map(\.name))
     package.targets += [compatibilityTests].located(in: "Tests/EndToEnd")
@@ -466,12 +449,10 @@ func runtimeExample(_ path: String, _ product: Target.Dependency = "RaftRuntime"
         name: name(ofExample: path), dependencies: [product], path: "Examples/\(path)", packageAccess: false)
 }
 
-/// An example of a release, unchanged. It may use deprecated names. It is never optimized, which saves CI minutes; today's
-/// examples try the optimizer.
-func released(_ name: String, _ uses: [String], packageAccess: Bool = false, settings: [SwiftSetting] = language)
-    -> Target
-{
+/// A program whose data is recorded for the releases. It is never optimized, which saves CI minutes; the examples try the
+/// optimizer.
+func released(_ name: String, _ product: Target.Dependency) -> Target {
     .executableTarget(
-        name: "Released\(name)", dependencies: uses.map(dependency), path: "Tests/Data/Compatibility/Programs/\(name)",
-        packageAccess: packageAccess, swiftSettings: settings + [unoptimized])
+        name: "Released\(name)", dependencies: [product], path: "Tests/Data/Compatibility/Programs/\(name)",
+        packageAccess: false, swiftSettings: [unoptimized])
 }

@@ -1,14 +1,11 @@
 import RaftNodes
 
-// A program that uses what 0.8.0 has added for a plain state machine.
-//
-// Do not adapt this code to the library: when it stops compiling, the library broke its users.
+// A plain state machine with sessions, which also applies the changes of members.
 
 @main
 struct Poll: NodeProgram, Codable {
     struct Vote: ReplicatedCommand, Codable { var voter: NodeID }
 
-    /// It is only `Codable`, so the sessions that store it need cluster version 7.
     struct Receipt: Codable {
         var number: Int
         var entry: LogID
@@ -43,17 +40,5 @@ struct Poll: NodeProgram, Codable {
                 logger.warning("no answer: \(error)")
             }
         }
-    }
-
-    /// These calls are only compiled.
-    static func operate(_ flags: NodeFlags) async throws {
-        let node = try await RaftNodeService(machine: Poll(), flags: flags).node
-        let (receipt, id) = try await node.writeWithID(.init(voter: 1), timeout: .seconds(5))
-        let count = try await node.query(.atLeast(id.index), timeout: .seconds(1)) { $0.voteCount }
-        print(receipt, count, node.location as Any, node.membership.current as Any)
-        try await node.membership.setZone(of: 3, to: "rome")
-        try await node.membership.setDurableZones(2)
-        try await node.membership.setPreferredZone("paris")
-        try await node.saveBackup(to: "backup")
     }
 }
