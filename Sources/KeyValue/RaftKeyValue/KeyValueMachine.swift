@@ -385,13 +385,9 @@ public final class KeyValueMachine: StateMachine {
     /// The size of the pieces in which a snapshot is read.
     private static let pieceBytes = 1 << 20
 
-    /// Creates a snapshot of the current state that every version can restore.
-    public func snapshot() throws -> StateSnapshot { try snapshot(for: 0) }
-
     /// Creates a snapshot of the current state, which is read in its own transaction.
-    public func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
-        let view = try opened().makeView(
-            directory: directory, takeover, refersToHistory: applicationVersion >= KeyValueRecord.versionOfReferences)
+    public func snapshot() throws -> StateSnapshot {
+        let view = try opened().makeView(directory: directory, takeover)
         return StateSnapshot { write in
             defer { view.live.end() }
             try write(KeyValueRecord.header[...])

@@ -18,8 +18,6 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     }
     /// The `Configuration.applicationVersion` that the cluster had when the entry was written. It is the same on every
     /// member and in every replay, so `if context.version >= 2` changes what a command does for new entries only.
-    ///
-    /// A new cluster has version 0 until the leader has heard from all members.
     public internal(set) var version: UInt32 = 0
     /// False for a command that was written before ``Application/firstVersion``. The node stops if such a command reads the
     /// time, sets a timer or requests an effect, because members with the earlier program have done none of that.
@@ -54,14 +52,13 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// Such a timer fires after those that are already due.
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
-        // Before that version, nothing else would keep the timer from trapping again.
-        if clusterVersion < .heldNames, timers.heldCount > 0, timers.dueTime(of: timer) == .trapped { return }
+        if earlier.setsTrappedTimersAside, isSetAside(timer) { return }
         timers.set(timer, at: max(time, earliestDueTime))
     }
 
     /// A timer that set itself for a past time again and again would stay the first one, and no other would fire.
     @inline(__always)
-    var earliestDueTime: LeaderTime { clusterVersion >= .noPastTimers ? time : LeaderTime(nanoseconds: .min) }
+    var earliestDueTime: LeaderTime { earlier.allowsPastTimers ? LeaderTime(nanoseconds: .min) : time }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
@@ -73,13 +70,13 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     public func dueTime(of timer: Machine.Timer) -> LeaderTime? { timers.dueTime(of: timer, ifHeld: dueTimeOfHeld) }
 
     /// The table marks a held timer by a distant time. A program that added a delay to that would lose the timer.
-    var dueTimeOfHeld: LeaderTime? { clusterVersion >= .heldNames ? time : nil }
+    var dueTimeOfHeld: LeaderTime? { earlier.setsTrappedTimersAside ? nil : time }
 
     /// Asks for work outside the cluster. The leader does it at least once, with
     /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.
     ///
     /// The leader logs the effects of an entry before it runs them. So an id keeps its value, even if a changed program
-    /// requests other effects for that entry. Below cluster version 7, an unfinished one can then run again under another id.
+    /// requests other effects for that entry.
     ///
     /// - Returns: the id that every attempt gets.
     @discardableResult

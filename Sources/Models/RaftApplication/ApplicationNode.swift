@@ -37,9 +37,6 @@ public final class ApplicationNode<Machine: Application>: Sendable {
         }
         let clock = NodeTime(of: configuration.id, loop, wallClock: wallClock)
         var configuration = configuration
-        configuration.environment.codesValues = true
-        // The rules for timers, keys, messages and effects depend on it.
-        configuration.environment.wantedVersion = Machine.Effect.self == Never.self ? .idempotencyKeys : .ofActors
         configuration.environment.isApplication = true
         configuration.environment.knowsAllWaiters = true
         let pressure = MessagePressure()

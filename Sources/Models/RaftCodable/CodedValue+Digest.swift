@@ -7,5 +7,5 @@ extension CodedValue {
     /// So it also stays the same when a later release adds an optional property. A value that cannot be encoded has 0.
     ///
     /// Invariant: it is stored, so every release of the library computes the same digest.
-    package static func digest(of value: some Encodable) -> UInt64 { (try? CodedDigest.value(ofMessage: value)) ?? 0 }
+    package static func digest(of value: some Encodable) -> UInt64 { (try? CodedDigest(of: value).value) ?? 0 }
 }

@@ -2,9 +2,9 @@ internal import Raft
 
 /// Values other than commands, outputs and whole states, in the same CBOR.
 package enum CodedValue {
-    /// Encodes a value for a client or for a node that it calls. Both can read `Data` as bytes.
+    /// Encodes a value for a client or for a node that it calls.
     package static func message(_ value: some Encodable) throws -> [UInt8] {
-        try DataForm.$allowsBytes.withValue(.always) { try encoded(value, as: .output) }
+        try encoded(value, as: .output)
     }
 
     /// - Parameter isStrict: whether a field that the type does not have is an error.

@@ -21,10 +21,7 @@ func withEnoughStack<Value>(
 @inline(never)
 private func withLargeStack<Value>(limit: Int, _ body: (_ maximumDepth: Int) throws -> Value) throws -> Value {
     var result: Result<Value, any Error>?
-    let allowsBytes = DataForm.allowsBytes
-    try onLargeStack(byteCount: limit * levelBytes) {
-        result = Result { try DataForm.$allowsBytes.withValue(allowsBytes) { try body(limit) } }
-    }
+    try onLargeStack(byteCount: limit * levelBytes) { result = Result { try body(limit) } }
     return try result!.get()
 }
 

@@ -4994,7 +4994,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__voter_list__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__voter_list__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request__field_descriptors[21] =
+static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request__field_descriptors[22] =
 {
   {
     "add",
@@ -5248,6 +5248,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_request
     0 | PROTOBUF_C_FIELD_FLAG_ONEOF,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "program_version",
+    22,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeMembershipRequest, program_version),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__change_membership_request__field_indices_by_name[] = {
   0,   /* field[0] = add */
@@ -5261,6 +5273,7 @@ static const unsigned raft__admin__v1__change_membership_request__field_indices_
   10,   /* field[10] = place */
   9,   /* field[9] = prefer */
   11,   /* field[11] = preferred_zone */
+  21,   /* field[21] = program_version */
   1,   /* field[1] = promote */
   8,   /* field[8] = promote_when_ready */
   6,   /* field[6] = redirect */
@@ -5275,7 +5288,7 @@ static const unsigned raft__admin__v1__change_membership_request__field_indices_
 static const ProtobufCIntRange raft__admin__v1__change_membership_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 21 }
+  { 0, 22 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__change_membership_request__descriptor =
 {
@@ -5285,36 +5298,16 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_request__des
   "Raft__Admin__V1__ChangeMembershipRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ChangeMembershipRequest),
-  21,
+  22,
   raft__admin__v1__change_membership_request__field_descriptors,
   raft__admin__v1__change_membership_request__field_indices_by_name,
   1,  raft__admin__v1__change_membership_request__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__change_membership_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__change_membership_response__field_descriptors[1] =
-{
-  {
-    "has_recorded_place",
-    1,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_BOOL,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Admin__V1__ChangeMembershipResponse, has_recorded_place),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-};
-static const unsigned raft__admin__v1__change_membership_response__field_indices_by_name[] = {
-  0,   /* field[0] = has_recorded_place */
-};
-static const ProtobufCIntRange raft__admin__v1__change_membership_response__number_ranges[1 + 1] =
-{
-  { 1, 0 },
-  { 0, 1 }
-};
+#define raft__admin__v1__change_membership_response__field_descriptors NULL
+#define raft__admin__v1__change_membership_response__field_indices_by_name NULL
+#define raft__admin__v1__change_membership_response__number_ranges NULL
 const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__descriptor =
 {
   PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
@@ -5323,10 +5316,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_membership_response__de
   "Raft__Admin__V1__ChangeMembershipResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ChangeMembershipResponse),
-  1,
+  0,
   raft__admin__v1__change_membership_response__field_descriptors,
   raft__admin__v1__change_membership_response__field_indices_by_name,
-  1,  raft__admin__v1__change_membership_response__number_ranges,
+  0,  raft__admin__v1__change_membership_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__change_membership_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

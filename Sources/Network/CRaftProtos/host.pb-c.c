@@ -502,51 +502,6 @@ void   raft__host__v1__marks_response__free_unpacked
   assert(message->base.descriptor == &raft__host__v1__marks_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-void   raft__host__v1__backup_request__init
-                     (Raft__Host__V1__BackupRequest         *message)
-{
-  static const Raft__Host__V1__BackupRequest init_value = RAFT__HOST__V1__BACKUP_REQUEST__INIT;
-  *message = init_value;
-}
-size_t raft__host__v1__backup_request__get_packed_size
-                     (const Raft__Host__V1__BackupRequest *message)
-{
-  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
-  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
-}
-size_t raft__host__v1__backup_request__pack
-                     (const Raft__Host__V1__BackupRequest *message,
-                      uint8_t       *out)
-{
-  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
-  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
-}
-size_t raft__host__v1__backup_request__pack_to_buffer
-                     (const Raft__Host__V1__BackupRequest *message,
-                      ProtobufCBuffer *buffer)
-{
-  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
-  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
-}
-Raft__Host__V1__BackupRequest *
-       raft__host__v1__backup_request__unpack
-                     (ProtobufCAllocator  *allocator,
-                      size_t               len,
-                      const uint8_t       *data)
-{
-  return (Raft__Host__V1__BackupRequest *)
-     protobuf_c_message_unpack (&raft__host__v1__backup_request__descriptor,
-                                allocator, len, data);
-}
-void   raft__host__v1__backup_request__free_unpacked
-                     (Raft__Host__V1__BackupRequest *message,
-                      ProtobufCAllocator *allocator)
-{
-  if(!message)
-    return;
-  assert(message->base.descriptor == &raft__host__v1__backup_request__descriptor);
-  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
-}
 void   raft__host__v1__shipment__init
                      (Raft__Host__V1__Shipment         *message)
 {
@@ -784,7 +739,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[24] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[26] =
 {
   {
     "address",
@@ -1051,6 +1006,30 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[24
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "cluster_version_in_use",
+    35,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, cluster_version_in_use),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "service_version_in_use",
+    36,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, service_version_in_use),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "generation",
     155,
     PROTOBUF_C_LABEL_NONE,
@@ -1079,9 +1058,10 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
   15,   /* field[15] = attempt */
   16,   /* field[16] = cluster_version */
+  22,   /* field[22] = cluster_version_in_use */
   14,   /* field[14] = deleted_count */
   6,   /* field[6] = disk */
-  22,   /* field[22] = generation */
+  24,   /* field[24] = generation */
   12,   /* field[12] = group_count */
   20,   /* field[20] = has_service_version */
   11,   /* field[11] = has_stalled_group */
@@ -1097,7 +1077,8 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   18,   /* field[18] = round_trip_microseconds */
   7,   /* field[7] = run */
   21,   /* field[21] = service_version */
-  23,   /* field[23] = superseded */
+  23,   /* field[23] = service_version_in_use */
+  25,   /* field[25] = superseded */
   5,   /* field[5] = unreachable */
   1,   /* field[1] = zone */
 };
@@ -1106,8 +1087,8 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[4 + 1] =
   { 1, 0 },
   { 15, 12 },
   { 30, 17 },
-  { 155, 22 },
-  { 0, 24 }
+  { 155, 24 },
+  { 0, 26 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1117,7 +1098,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  24,
+  26,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   4,  raft__host__v1__beat__number_ranges,
@@ -1231,7 +1212,7 @@ const ProtobufCEnumDescriptor raft__host__v1__question__request__descriptor =
   raft__host__v1__question__request__value_ranges,
   NULL,NULL,NULL,NULL   /* reserved[1234] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[16] =
+static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptors[13] =
 {
   {
     "group",
@@ -1242,18 +1223,6 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
     offsetof(Raft__Host__V1__Question, group),
     NULL,
     &protobuf_c_empty_string,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
-    "kind",
-    2,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_UINT32,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__Question, kind),
-    NULL,
-    NULL,
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
@@ -1354,30 +1323,6 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
-    "deleted_from",
-    11,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_UINT64,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__Question, deleted_from),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
-    "retires",
-    12,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_BOOL,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__Question, retires),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
     "request",
     13,
     PROTOBUF_C_LABEL_NONE,
@@ -1427,27 +1372,26 @@ static const ProtobufCFieldDescriptor raft__host__v1__question__field_descriptor
   },
 };
 static const unsigned raft__host__v1__question__field_indices_by_name[] = {
-  6,   /* field[6] = ballot */
-  10,   /* field[10] = deleted_from */
-  2,   /* field[2] = founding */
-  7,   /* field[7] = generations */
+  5,   /* field[5] = ballot */
+  1,   /* field[1] = founding */
+  6,   /* field[6] = generations */
   0,   /* field[0] = group */
-  9,   /* field[9] = kept */
-  1,   /* field[1] = kind */
-  13,   /* field[13] = moving_generation */
-  14,   /* field[14] = other_voters */
-  3,   /* field[3] = replaced */
-  12,   /* field[12] = request */
-  11,   /* field[11] = retires */
-  15,   /* field[15] = skipped_count */
-  4,   /* field[4] = source */
-  5,   /* field[5] = target */
-  8,   /* field[8] = voters */
+  8,   /* field[8] = kept */
+  10,   /* field[10] = moving_generation */
+  11,   /* field[11] = other_voters */
+  2,   /* field[2] = replaced */
+  9,   /* field[9] = request */
+  12,   /* field[12] = skipped_count */
+  3,   /* field[3] = source */
+  4,   /* field[4] = target */
+  7,   /* field[7] = voters */
 };
-static const ProtobufCIntRange raft__host__v1__question__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__host__v1__question__number_ranges[3 + 1] =
 {
   { 1, 0 },
-  { 0, 16 }
+  { 3, 1 },
+  { 13, 9 },
+  { 0, 13 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
 {
@@ -1457,14 +1401,14 @@ const ProtobufCMessageDescriptor raft__host__v1__question__descriptor =
   "Raft__Host__V1__Question",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Question),
-  16,
+  13,
   raft__host__v1__question__field_descriptors,
   raft__host__v1__question__field_indices_by_name,
-  1,  raft__host__v1__question__number_ranges,
+  3,  raft__host__v1__question__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__question__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[21] =
+static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[20] =
 {
   {
     "code",
@@ -1695,18 +1639,6 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
-    "deleted_names",
-    20,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_STRING,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__Answer, deleted_names),
-    NULL,
-    &protobuf_c_empty_string,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
     "deleted",
     21,
     PROTOBUF_C_LABEL_REPEATED,
@@ -1722,8 +1654,7 @@ static const ProtobufCFieldDescriptor raft__host__v1__answer__field_descriptors[
 static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   0,   /* field[0] = code */
   5,   /* field[5] = configuration */
-  20,   /* field[20] = deleted */
-  19,   /* field[19] = deleted_names */
+  19,   /* field[19] = deleted */
   13,   /* field[13] = ended */
   4,   /* field[4] = founding */
   8,   /* field[8] = generation */
@@ -1742,10 +1673,11 @@ static const unsigned raft__host__v1__answer__field_indices_by_name[] = {
   11,   /* field[11] = stop_reason */
   18,   /* field[18] = was_deleted */
 };
-static const ProtobufCIntRange raft__host__v1__answer__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__host__v1__answer__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 21 }
+  { 21, 19 },
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
 {
@@ -1755,10 +1687,10 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   "Raft__Host__V1__Answer",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Answer),
-  21,
+  20,
   raft__host__v1__answer__field_descriptors,
   raft__host__v1__answer__field_indices_by_name,
-  1,  raft__host__v1__answer__number_ranges,
+  2,  raft__host__v1__answer__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__answer__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -2054,83 +1986,6 @@ const ProtobufCMessageDescriptor raft__host__v1__marks_response__descriptor =
   raft__host__v1__marks_response__field_indices_by_name,
   1,  raft__host__v1__marks_response__number_ranges,
   (ProtobufCMessageInit) raft__host__v1__marks_response__init,
-  NULL,NULL,NULL    /* reserved[123] */
-};
-static const ProtobufCFieldDescriptor raft__host__v1__backup_request__field_descriptors[4] =
-{
-  {
-    "kind",
-    1,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_UINT32,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__BackupRequest, kind),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
-    "generation",
-    2,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_UINT64,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__BackupRequest, generation),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
-    "group",
-    3,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_STRING,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__BackupRequest, group),
-    NULL,
-    &protobuf_c_empty_string,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
-    "body",
-    4,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_BYTES,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Host__V1__BackupRequest, body),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-};
-static const unsigned raft__host__v1__backup_request__field_indices_by_name[] = {
-  3,   /* field[3] = body */
-  1,   /* field[1] = generation */
-  2,   /* field[2] = group */
-  0,   /* field[0] = kind */
-};
-static const ProtobufCIntRange raft__host__v1__backup_request__number_ranges[1 + 1] =
-{
-  { 1, 0 },
-  { 0, 4 }
-};
-const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor =
-{
-  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
-  "raft.host.v1.BackupRequest",
-  "BackupRequest",
-  "Raft__Host__V1__BackupRequest",
-  "raft.host.v1",
-  sizeof(Raft__Host__V1__BackupRequest),
-  4,
-  raft__host__v1__backup_request__field_descriptors,
-  raft__host__v1__backup_request__field_indices_by_name,
-  1,  raft__host__v1__backup_request__number_ranges,
-  (ProtobufCMessageInit) raft__host__v1__backup_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__host__v1__shipment__field_descriptors[2] =

@@ -1003,7 +1003,7 @@ void   raft__peer__v1__peer_reply__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__peer_reply__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
-static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[18] =
+static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[17] =
 {
   {
     "cluster",
@@ -1209,18 +1209,6 @@ static const ProtobufCFieldDescriptor raft__peer__v1__hello__field_descriptors[1
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
-  {
-    "superseded",
-    125,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_BYTES,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Peer__V1__Hello, superseded),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
 };
 static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   11,   /* field[11] = application_version */
@@ -1237,17 +1225,15 @@ static const unsigned raft__peer__v1__hello__field_indices_by_name[] = {
   16,   /* field[16] = is_rejoining */
   12,   /* field[12] = is_witness */
   1,   /* field[1] = node */
-  17,   /* field[17] = superseded */
   9,   /* field[9] = takes_compressed */
   15,   /* field[15] = takes_forwarded_batches */
   10,   /* field[10] = version */
 };
-static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[3 + 1] =
+static const ProtobufCIntRange raft__peer__v1__hello__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 65, 16 },
-  { 125, 17 },
-  { 0, 18 }
+  { 0, 17 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
 {
@@ -1257,10 +1243,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor =
   "Raft__Peer__V1__Hello",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__Hello),
-  18,
+  17,
   raft__peer__v1__hello__field_descriptors,
   raft__peer__v1__hello__field_indices_by_name,
-  3,  raft__peer__v1__hello__number_ranges,
+  2,  raft__peer__v1__hello__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

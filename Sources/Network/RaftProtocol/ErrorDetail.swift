@@ -129,10 +129,7 @@ extension RPCStatus {
     }
 
     /// See `RaftError.isHeld`.
-    package var isHeld: Bool {
-        guard let detail else { return false }
-        return detail.isHeld || ReleasedWire.isHold(message)
-    }
+    package var isHeld: Bool { detail?.isHeld ?? false }
 
     /// The details that the node sent; nil if there are none or they cannot be decoded.
     package var detail: ErrorDetail? { details.isEmpty ? nil : try? ErrorDetail(decoding: details) }

@@ -104,10 +104,6 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         self.init(code, status.message(from: endpoint), reason: Reason(status))
     }
 
-    // Released programs compare errors with ones that they have created without a reason.
-    public static func == (a: Self, b: Self) -> Bool { a.code == b.code && a.message == b.message }
-    public func hash(into hasher: inout Hasher) { hasher.combine(message) }
-
     public var description: String { message }
 }
 

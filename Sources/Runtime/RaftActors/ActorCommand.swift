@@ -28,16 +28,6 @@ struct ActorOptions: ParsableArguments {
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
     var output = OutputFormat.table
 
-    /// Whether a `Decimal`, `URL`, `Date` or `Duration` is printed in its coded form. Scripts of 0.5.0 expect that
-    /// without `-o json` too, and ask for it with the variable.
-    var printsCodedJSON: Bool {
-        get throws(Failure) {
-            let variable = "RAFT_CODED_JSON"
-            let text = Console.setting(Console.environment(variable)) ?? "0"
-            return try Console.isOn(text, variable: variable) || output == .json
-        }
-    }
-
     func loadContext() throws(Failure) -> ClusterContext { try .ofService(at: ClusterContext.path(context)) }
 
     /// Runs `body` with the context's `admin` certificate.

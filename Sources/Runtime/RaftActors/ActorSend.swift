@@ -52,7 +52,6 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
         guard let fields = json == "-" ? String(validating: try Console.readAll(), as: UTF8.self) : json else {
             throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
         }
-        let isCoded = try options.printsCodedJSON
         let context = try options.loadContext()
         let tls = try context.tls(.client).context
         var settings = ActorClient<Program>.Options()
@@ -61,7 +60,7 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             endpoints: context.endpoints, options: settings, client: { tls }, administrator: { tls })
         let send = { (client: ActorClient<Program>) in
             let actor = client.actor(kind: kind, id)
-            return try await call(isCoded ? actor : actor.withReadableJSON, with: fields)
+            return try await call(actor.withReadableJSON, with: fields)
         }
         let reply = try await withClosing(client, send) { await client.close() }
         return (options.output == .json ? JSON.object([.init("reply", .verbatim(reply))]).text : reply) + "\n"

@@ -61,11 +61,7 @@ extension Simulation {
         guard let configuration = leader(of: core)?.node?.status.configuration else { return "there is no leader" }
         // A sole voter has no round trips to derive timers from, and nobody waits for them.
         guard configuration.voters.count > 1 else { return nil }
-        guard let timing = configuration.policy.timing else {
-            // A member that does not answer might run a release that cannot read them.
-            let isWhole = configuration.members.allSatisfy { member in core.contains { $0.id == member.id } }
-            return isWhole || configuration.policy.version >= .places ? "no timers are recorded" : nil
-        }
+        guard let timing = configuration.policy.timing else { return "no timers are recorded" }
         let bounds = profile.layout.timingBounds
         let window = configuration.leaseWindow ?? .zero
         // Twice the longest round trip, four times. Messages also wait for the loops of both nodes.

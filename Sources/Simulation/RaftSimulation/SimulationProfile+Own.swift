@@ -19,9 +19,11 @@ extension SimulationProfile {
         // A witness applies no commands, so its program need not know the newest ones.
         if name == .churn, witness != nil, id != witness { own.applicationVersion = 1 }
         if olderNodes != 0 {
-            // The newer nodes have a command that the older ones cannot apply. So they need the next cluster version.
             let isOlder = olderNodes >> Int(id.rawValue - 1) & 1 == 1
-            own.environment.supportedVersion = isOlder ? .first : .newest
+            own.environment.play(isOlder ? .lowest : .newest)
+            // So a newer leader finds the cluster below the lowest version.
+            if isOlder { own.raisesClusterVersion = false }
+            // The newer nodes also have a command that the older ones cannot apply.
             own.applicationVersion = isOlder ? 0 : 1
         }
         guard variation != 0 else { return own }

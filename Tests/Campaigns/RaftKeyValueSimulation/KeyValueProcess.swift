@@ -99,6 +99,7 @@ final class KeyValueProcess: @unchecked Sendable {
         configuration.maximumSessions = usual.maximumSessions
         configuration.maximumSessionReplies = usual.maximumSessionReplies
         configuration.applicationVersion = KeyValueCommand.newestVersion
+        configuration.environment.lowestVersions.application = KeyValueCommand.lowestVersion
         // `nonisolated(unsafe)` is safe here, because only one thread uses the state machine.
         nonisolated(unsafe) let given = machine.value
         let node = try RaftNode(

@@ -81,11 +81,11 @@ package struct ServiceSimulation {
 
     /// Begins the service on some of the hosts, and then adds the others.
     private func begin() throws {
-        let beginsWithOldRules = world.chance(25)
-        let isBornHeld = !beginsWithOldRules && world.chance(30)
+        let beginsWithLastRelease = world.chance(25)
+        let isBornHeld = !beginsWithLastRelease && world.chance(30)
         for host in world.hosts {
-            host.holdsVersion = beginsWithOldRules || isBornHeld
-            if beginsWithOldRules { host.clusterVersion = .standbys }
+            host.holdsVersion = beginsWithLastRelease || isBornHeld
+            if beginsWithLastRelease { host.clusterVersion = .lowest }
         }
         let first = world.hosts.prefix(world.pick([1, 2, 3, 3, 7, 7]))
         for host in first {
@@ -98,9 +98,9 @@ package struct ServiceSimulation {
             host.machine.strangers = []
             host.start()
         }
-        if beginsWithOldRules { try releaseClusterVersion() }
+        if beginsWithLastRelease { try releaseClusterVersion() }
         try world.wait(isBornHeld ? "R2" : "O2") {
-            let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .ofActors }
+            let behind = world.groups.first { world.leader(of: $0)?.status.clusterVersion != .newest }
             return behind.map { "group \($0) does not reach the newest cluster version" }
         }
         try Audit(world: world).drain()

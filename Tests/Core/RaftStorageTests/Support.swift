@@ -41,7 +41,7 @@ func entries(_ first: LogIndex, term: Term, sizes: [Int], kind: EntryKind = .com
 }
 
 func openDirectory(
-    _ fileSystem: some FileSystem, _ path: String = directoryPath, cluster: String = "test", node: NodeID = 1,
+    _ fileSystem: some StorageFileSystem, _ path: String = directoryPath, cluster: String = "test", node: NodeID = 1,
     mode: DataDirectory.Mode = .create, seed: UInt64 = 1
 ) throws(RaftError) -> DataDirectory {
     var generator = SeededGenerator(seed: seed)
@@ -56,7 +56,7 @@ struct OpenLog {
     let recovered: RecoveredLog
 
     init(
-        _ fileSystem: some FileSystem, _ path: String = directoryPath, segmentBytes: Int = 4096,
+        _ fileSystem: some StorageFileSystem, _ path: String = directoryPath, segmentBytes: Int = 4096,
         preparation: (any Loop)? = nil
     ) throws {
         directory = try openDirectory(fileSystem, path)
@@ -122,13 +122,13 @@ struct Model: Equatable {
 }
 
 /// Forwards everything to another file system. Tests override parts of it.
-class ForwardingFileSystem: FileSystem, @unchecked Sendable {
+class ForwardingFileSystem: StorageFileSystem, @unchecked Sendable {
     // @unchecked: state added by a test must guard itself.
     private let base: SimulatedFileSystem
     init(_ base: SimulatedFileSystem) { self.base = base }
 
     func kind(of path: String) throws(RaftError) -> FileKind? { try base.kind(of: path) }
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle { try base.open(path, mode) }
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile { try base.open(path, mode) }
     func rename(_ path: String, to newPath: String) throws(RaftError) { try base.rename(path, to: newPath) }
     func remove(_ path: String) throws(RaftError) { try base.remove(path) }
     func list(_ directory: String) throws(RaftError) -> [String] { try base.list(directory) }

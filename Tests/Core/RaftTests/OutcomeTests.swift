@@ -24,10 +24,12 @@ struct OutcomeTests {
         let lone = try await LoneNode()
         lone.store.stall()
         expect(
-            await error { try await lone.node.propose(.init(1), within: .milliseconds(20)) }, .deadlineExceeded,
+            await error { try await lone.node.propose(.init(1), options: ProposalOptions(timeout: .milliseconds(20))) },
+            .deadlineExceeded,
             .unknown)
         expect(
-            await error { try await lone.node.propose(.init(2), within: .zero) }, .deadlineExceeded, .nothingHappened)
+            await error { try await lone.node.propose(.init(2), options: ProposalOptions(timeout: .zero)) },
+            .deadlineExceeded, .nothingHappened)
         lone.store.resume()
         #expect(try await lone.history() == [1])
         await lone.node.stop()
@@ -143,12 +145,16 @@ struct OutcomeTests {
         let lone = try await LoneNode()
         let session = try await lone.node.sessions.register()
         let request = SessionRequest(session: session, sequence: 1, lowestUnanswered: 1)
-        #expect(try await lone.node.propose(.init(5), in: request) == 5)
-        #expect(try await lone.node.propose(.init(5), in: request) == 5)
+        #expect(try await lone.node.propose(.init(5), options: ProposalOptions(session: request)) == 5)
+        #expect(try await lone.node.propose(.init(5), options: ProposalOptions(session: request)) == 5)
         try await lone.node.sessions.keepAlive(session, lowestUnanswered: 2)
-        expect(await error { try await lone.node.propose(.init(5), in: request) }, .replyDropped, .unknown)
+        expect(
+            await error { try await lone.node.propose(.init(5), options: ProposalOptions(session: request)) },
+            .replyDropped, .unknown)
         try await lone.node.sessions.close(session)
-        expect(await error { try await lone.node.propose(.init(5), in: request) }, .sessionExpired, .unknown)
+        expect(
+            await error { try await lone.node.propose(.init(5), options: ProposalOptions(session: request)) },
+            .sessionExpired, .unknown)
         #expect(try await lone.history() == [5])
         await lone.node.stop()
     }
@@ -225,7 +231,9 @@ struct OutcomeTests {
                 bench,
                 { timeout in
                     let caller = Caller()
-                    bench.node?.propose(.init(1), forwarding: .toLeader(), within: timeout) { caller.note($0) }
+                    bench.node?.propose(.init(1), options: ProposalOptions(timeout: timeout, forwarding: .toLeader())) {
+                        caller.note($0)
+                    }
                     bench.loop.run()
                     return caller
                 }

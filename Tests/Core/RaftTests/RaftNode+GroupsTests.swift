@@ -20,7 +20,11 @@ struct RaftNodeGroupsTests {
             }
             do {
                 let timeout: Duration? = number % 4 == 0 ? .seconds(600) : nil
-                answers.append((amount, .success(try await node.propose(.init(amount), within: timeout))))
+                answers.append(
+                    (
+                        amount,
+                        .success(try await node.propose(.init(amount), options: ProposalOptions(timeout: timeout)))
+                    ))
             } catch {
                 answers.append((amount, .failure(error)))
             }
@@ -110,7 +114,9 @@ struct RaftNodeGroupsTests {
         lone.store.stall()
         let patient = (1...20).map { amount in place.start { try await node.propose(.init(amount)) } }
         let cancelled = place.start { try await node.propose(.init(100)) }
-        let late = place.start { await node.propose(all: [.init(200), .init(300)], within: .milliseconds(30)) }
+        let late = place.start {
+            await node.propose(all: [.init(200), .init(300)], options: ProposalOptions(timeout: .milliseconds(30)))
+        }
         while node.status.last.index < before.advanced(by: 23) { try await Task.sleep(for: .milliseconds(1)) }
         cancelled.cancel()
         let error = await #expect(throws: RaftError.self) { try await cancelled.value }
@@ -195,7 +201,8 @@ struct RaftNodeGroupsTests {
     func beforeStart() async throws {
         let lone = try await LoneNode(starts: false) { $0.maximumWaitingCalls = 64 }
         let node = lone.node
-        let first = await node.propose(all: (1...63).map { .init($0) }, within: .milliseconds(20))
+        let first = await node.propose(
+            all: (1...63).map { .init($0) }, options: ProposalOptions(timeout: .milliseconds(20)))
         for result in first {
             let error = #expect(throws: RaftError.self) { try result.get() }
             #expect(error?.code == .deadlineExceeded)

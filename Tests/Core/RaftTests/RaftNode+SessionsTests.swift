@@ -24,10 +24,14 @@ struct RaftNodeSessionsTests {
         let session = try await atLeader(cluster) { try await $0.sessions.register() }
         var numbers = SessionNumbers(session)
         let request = numbers.next()
-        #expect(try await atLeader(cluster) { try await $0.propose(.init(5), in: request) } == 5)
+        #expect(
+            try await atLeader(cluster) { try await $0.propose(.init(5), options: ProposalOptions(session: request)) }
+                == 5)
         #expect(try await cluster.propose(100) == 105)
         try await atLeader(cluster) { try await $0.leadership.transfer() }
-        #expect(try await atLeader(cluster) { try await $0.propose(.init(5), in: request) } == 5)
+        #expect(
+            try await atLeader(cluster) { try await $0.propose(.init(5), options: ProposalOptions(session: request)) }
+                == 5)
         #expect(try await cluster.propose(0) == 105)
         await cluster.stop()
     }
@@ -39,10 +43,12 @@ struct RaftNodeSessionsTests {
         let node = try #require(cluster.nodes[1])
         var numbers = SessionNumbers(session)
         let first = numbers.next()
-        _ = try await node.propose(.init(1), in: first)
+        _ = try await node.propose(.init(1), options: ProposalOptions(session: first))
         numbers.answered(1)
         try await node.sessions.keepAlive(session, lowestUnanswered: numbers.lowestUnanswered)
-        let again = await #expect(throws: RaftError.self) { try await node.propose(.init(1), in: first) }
+        let again = await #expect(throws: RaftError.self) {
+            try await node.propose(.init(1), options: ProposalOptions(session: first))
+        }
         #expect(again?.code == .replyDropped)
         let listed = await withCheckedContinuation { done in node.sessions.list { done.resume(returning: $0) } }
         #expect(listed.map(\.id) == [session] && listed[0].lowestUnanswered == 2 && listed[0].replyCount == 0)
@@ -50,7 +56,9 @@ struct RaftNodeSessionsTests {
         try await node.sessions.close(session)
         try await node.sessions.close(session)
         let late = numbers.next()
-        let error = await #expect(throws: RaftError.self) { try await node.propose(.init(1), in: late) }
+        let error = await #expect(throws: RaftError.self) {
+            try await node.propose(.init(1), options: ProposalOptions(session: late))
+        }
         #expect(error?.code == .sessionExpired && error?.outcome == .unknown)
         #expect(try await node.read { $0.total } == 1)
         await cluster.stop()

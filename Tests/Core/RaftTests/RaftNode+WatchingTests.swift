@@ -121,7 +121,7 @@ struct RaftNodeWatchingTests {
         }
         #expect(late?.code == .deadlineExceeded && late?.outcome == .nothingHappened)
         let other = await #expect(throws: RaftError.self) {
-            try await node.untilCommitted(configuration: LogID(2, 1))
+            try await node.untilCommitted(configuration: LogID(2, 9))
         }
         #expect(other?.code == .membershipChanged)
         let refused = await #expect(throws: RaftError.self) {

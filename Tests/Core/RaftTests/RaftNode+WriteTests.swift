@@ -218,73 +218,50 @@ struct RaftNodeWriteTests {
         await members.stop()
     }
 
-    @Test("An output of Void raises the cluster's version at the first write, and each caller can learn its entry")
+    @Test(
+        "The first write of a new cluster has a session, also with an output of Void, and each caller can learn its entry"
+    )
     func plainOutput() async throws {
         let members = try await Members { Silent() }
-        let leader = try await members.leaderFirst()[0]
-        try await leader.barrier()
-        #expect(leader.status.clusterVersion < .plainOutputs)
         var ids: [Int64: [LogID]] = [:]
-        for round in 0..<2 {
-            for node in members.nodes {
-                let number = Int64(ids.count)
-                ids[number] = [try await node.writeWithID(.init(number), timeout: Self.patience).id]
-            }
-            guard round == 0 else { break }
-            for node in members.nodes { try await node.until { $0.clusterVersion == .plainOutputs } }
+        for node in members.nodes {
+            let number = Int64(ids.count)
+            ids[number] = [try await node.writeWithID(.init(number), timeout: Self.patience).id]
+            try await node.query { _ in }
+            #expect(node.status.sessions.sessions >= ids.count)
         }
-        #expect(try await leader.query { $0.entries } == ids)
-        #expect(leader.status.sessions.sessions > 0)
+        #expect(try await members.nodes[0].query { $0.entries } == ids)
         await members.stop()
     }
 
-    @Test("A machine with files and no word about sessions writes without them, and stops at one that it has lost")
+    @Test("A machine with files and no word about sessions is refused at its first start")
     func filesWithoutSessions() async throws {
         struct Filed: StateMachine {
             var lastApplied: LogID?
             mutating func apply(_ command: Counter.Add, at id: LogID) { lastApplied = id }
         }
-        let store = MemoryLogStore()
-        func start(_ machine: Filed) async throws -> RaftNode<Filed> {
-            let loops = NodeLoops.threads()
-            var logger = Logger(label: "test")
-            logger.handler = SwiftLogNoOpLogHandler()
-            let node = try RaftNode(
-                configuration: LocalCluster.configuration(1), machine: machine, store: store,
-                transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-                bootstrap: LocalCluster.members([1]), logger: logger)
-            try await node.start()
-            return node
-        }
-        let first = try await start(Filed())
-        try await first.untilLeader()
-        try await first.barrier()
-        // The leader may be recording its own versions at this moment.
-        try await eventually("the newest version") {
-            try? await first.membership.raiseVersion()
-            return first.status.clusterVersion == .newest
-        }
-        let id = try await first.writeWithID(.init(1)).id
-        #expect(first.status.sessions.sessions == 0)
-        await first.stop()
-        let second = try await start(Filed(lastApplied: id))
-        try await second.write(.init(2))
-        second.registerSession(for: nil, ProposalOptions()) { _ in }
-        try await eventually("the node stops") { second.status.role == .stopped }
-        #expect(second.status.stopReason?.message.contains("does not store client sessions") == true)
+        let loops = NodeLoops.threads()
+        var logger = Logger(label: "test")
+        logger.handler = SwiftLogNoOpLogHandler()
+        let node = try RaftNode(
+            configuration: LocalCluster.configuration(1), machine: Filed(), store: MemoryLogStore(),
+            transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
+            bootstrap: LocalCluster.members([1]), logger: logger)
+        let error = await #expect(throws: RaftError.self) { try await node.start() }
+        #expect(error?.code == .stateMachine && error?.message.contains("Return .kept from `sessions`") == true)
     }
 
-    @Test("Beside a member of an earlier release, an output of Void is written without a session")
+    @Test("Beside a member of the last release, an output of Void is written in a session")
     func plainOutputBesideOlderMember() async throws {
         let members = try await Members(starting: 3) {
             Silent()
         } configure: { settings in
-            if settings.id == 3 { settings.environment.supportedVersion = .unorderedEffects }
+            if settings.id == 3 { settings.environment.supportedVersion = .lowest }
         }
         for number in 0..<10 { try await members.nodes[number % 2].write(.init(Int64(number)), timeout: Self.patience) }
         for node in members.nodes {
             #expect(try await node.query { $0.entries.count } == 10)
-            #expect(node.status.clusterVersion < .plainOutputs && node.status.sessions.sessions == 0)
+            #expect(node.status.clusterVersion == .lowest && node.status.sessions.sessions > 0)
         }
         await members.stop()
     }

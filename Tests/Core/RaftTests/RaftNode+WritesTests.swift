@@ -68,14 +68,14 @@ struct RaftNodeWritesTests {
     func onlyInTerm() async throws {
         let lone = try await LoneNode()
         let term = lone.node.status.currentTerm
-        #expect(try await lone.node.propose(.init(1), onlyInTerm: term, within: nil) == 1)
+        #expect(try await lone.node.propose(.init(1), options: ProposalOptions(term: term)) == 1)
         for other in [term.next, Term(0)] {
             let error = await #expect(throws: RaftError.self) {
-                try await lone.node.propose(.init(2), onlyInTerm: other, within: nil)
+                try await lone.node.propose(.init(2), options: ProposalOptions(term: other))
             }
             #expect(error?.code == .leaderChanged && error?.outcome == .nothingHappened)
         }
-        let mixed = await lone.node.propose(all: [.init(3), .init(4)], onlyInTerm: term.next)
+        let mixed = await lone.node.propose(all: [.init(3), .init(4)], options: ProposalOptions(term: term.next))
         #expect(mixed.allSatisfy { (try? $0.get()) == nil })
         #expect(try await lone.history() == [1])
         await lone.node.stop()
@@ -101,7 +101,7 @@ struct RaftNodeWritesTests {
         #expect(try await lone.node.read(.atLeast(index)) { $0.history.count } == 50)
         var numbers = SessionNumbers(try await lone.node.sessions.register())
         let request = numbers.next()
-        async let first = lone.node.propose(.init(7), in: request)
+        async let first = lone.node.propose(.init(7), options: ProposalOptions(session: request))
         async let second = lone.node.barrier()
         #expect(try await second > index)
         // 0 through 49, and 7.

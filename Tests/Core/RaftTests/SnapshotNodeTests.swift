@@ -140,7 +140,7 @@ struct SnapshotNodeTests {
         cluster.cut(true, away)
         let session = try await leader.sessions.register()
         let request = SessionRequest(session: session, sequence: 1, lowestUnanswered: 1)
-        #expect(try await leader.propose(.init(10), in: request) == 11)
+        #expect(try await leader.propose(.init(10), options: ProposalOptions(session: request)) == 11)
         _ = try await cluster.propose(100)
         let built = try await leader.triggerSnapshot()
         #expect(built.sessionBytes > 0)
@@ -155,12 +155,12 @@ struct SnapshotNodeTests {
         }
         try await leader.leadership.transfer(to: away)
         try await cluster.until(away) { $0.role == .leader }
-        #expect(try await cluster.nodes[away]!.propose(.init(10), in: request) == 11)
+        #expect(try await cluster.nodes[away]!.propose(.init(10), options: ProposalOptions(session: request)) == 11)
         #expect(try await cluster.propose(0) == 111)
         await cluster.stop()
         for id in [1, 2, 3] as [NodeID] { try await cluster.start(id) }
         #expect(try await cluster.propose(0) == 111)
-        #expect(try await cluster.leader().propose(.init(10), in: request) == 11)
+        #expect(try await cluster.leader().propose(.init(10), options: ProposalOptions(session: request)) == 11)
         #expect(try await cluster.propose(0) == 111)
         await cluster.stop()
     }

@@ -15,9 +15,6 @@ enum RecordedApplication {
         try await eventually("every member answers") {
             try await queue.run(["status", "-o", "json"]).text.matches(of: /"applied":[1-9]/).count == 3
         }
-        try await eventually("it writes the newest format") {
-            try await queue.run(["cluster", "version", "7"]).code == 0
-        }
         try await queue.add(["dropped"], in: 3600)
         let timers = try await queue.raft("timer", "list", "-o", "json")
         let dropped = String(try #require(timers.firstMatch(of: /"id":"([^"]+)"/)).1)

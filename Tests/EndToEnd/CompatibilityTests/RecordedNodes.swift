@@ -1,9 +1,10 @@
 import Foundation
+import Raft
 import RaftCommandLine
 import TestSupport
 import Testing
 
-/// A plain state machine at cluster version 7, with sessions of `write`. The ledger has the numbers of acknowledged votes.
+/// A plain state machine with sessions of `write`. The ledger has the numbers of acknowledged votes.
 enum RecordedNodes {
     private struct Ledger: Codable {
         var lastInBackup: Int
@@ -15,8 +16,8 @@ enum RecordedNodes {
         let nodes = try (1...3).map {
             try poll.serve($0, data: "data-\($0)", ["--members", poll.members, "--bootstrap"])
         }
-        try await eventually("the cluster has version 7") {
-            try await poll.raft("cluster", "version").text.hasPrefix("cluster version 7\n")
+        try await eventually("the cluster has the newest version") {
+            try await poll.raft("cluster", "version").text.hasPrefix("cluster version \(ClusterVersion.newest)\n")
         }
         let lastInBackup = try await Poll.awaitVotes(at: nodes, among: 3)
         try await eventually("every member has a snapshot") { try await poll.raft("snapshot", "trigger").code == 0 }

@@ -1,4 +1,5 @@
 import Foundation
+import Raft
 import TestSupport
 import Testing
 
@@ -45,7 +46,8 @@ enum RecordedWork {
         try #require(try await group(of: sender, at: hosts) != group(of: receiver, at: hosts))
         for group in groups {
             try await eventually("\(group) writes the newest format") {
-                try await hosts.run("cluster", "version", "--group", group).text.hasPrefix("cluster version 7\n")
+                try await hosts.run("cluster", "version", "--group", group).text.hasPrefix(
+                    "cluster version \(ClusterVersion.newest)\n")
             }
         }
         try await trap(by: "tip-later", at: hosts)
@@ -95,14 +97,6 @@ enum RecordedWork {
                     for hold in holds { _ = try await hosts.run("held", "retry", hold.id) }
                     return holds.isEmpty
                 }
-            } else {
-                #expect(try await total(at: hosts) == payments)
-                // At version 4 an operator resumes the timer. From version 5 on, the leader does.
-                let version = data == "restored" ? "4" : "5"
-                try await eventually("the version rises") {
-                    try await hosts.run("cluster", "version", version).code == 0
-                }
-                if version == "4" { try await hosts.require("timer", "resume", "--all", "--group", group) }
             }
             try await eventually("the held timer fires") {
                 try await !hosts.require("timer", "list", "--group", group, "-o", "json").contains(#""id":"#)

@@ -44,14 +44,14 @@ struct ReleasedDataTests {
         }
         #expect(try await withoutLeases(cluster.require("kv", "export")) == keys)
         try await cluster.putUntilDone("new", "1")
-        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version \(version)\n"))
+        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version 7\n"))
 
         try await eventually("every member has its new address, and the version is raised") {
             let members = try await cluster.require("member", "list")
             guard cluster.addresses.values.allSatisfy(members.contains) else { return false }
-            return try await cluster.run("cluster", "version", "2").code == 0
+            return try await cluster.run("cluster", "version", "8").code == 0
         }
-        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version 2\n"))
+        #expect(try await cluster.require("cluster", "version").hasPrefix("cluster version 8\n"))
         try await cluster.require("snapshot", "trigger")
         for id in 1...3 { try await cluster.stop(id) }
         for id in 1...3 { try await cluster.start(id, data: "node-\(id)") }

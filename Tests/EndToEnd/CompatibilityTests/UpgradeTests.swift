@@ -1,4 +1,5 @@
 import Foundation
+import Raft
 import TestSupport
 import Testing
 
@@ -14,10 +15,9 @@ struct UpgradeTests {
     private let folder = Self.folder
 
     @Test(
-        "Keys, messages between actors and backups work at every step, and the version then rises",
-        .enabled(if: FileManager.default.fileExists(atPath: "\(Self.folder)/ActorRelay"), "that release has no keys"))
+        "Keys, messages between actors and backups work at every step, and the version then rises")
     func actors() async throws {
-        let old = "\(folder)/ActorRelay"
+        let old = "\(folder)/ReleasedActorRelay"
         let new = "ReleasedActorRelay"
         let hosts = try await ServedCluster.ofActors(old)
         try await hosts.bootstrap([1, 2, 3])
@@ -42,9 +42,10 @@ struct UpgradeTests {
             }
         }
         let group = try await RecordedWork.group(of: "shop", kind: "till", at: hosts)
-        try await eventually("a key has raised the version") {
+        try await eventually("the version has risen") {
             #expect(try await RecordedWork.pay(1, at: hosts) == 1)
-            return try await hosts.require("cluster", "version", "--group", group).hasPrefix("cluster version 7\n")
+            return try await hosts.require("cluster", "version", "--group", group).hasPrefix(
+                "cluster version \(ClusterVersion.newest)\n")
         }
         #expect(try await RecordedWork.total(at: hosts) == payments)
         try await RecordedWork.expectEveryMessageOnce(at: hosts)
@@ -53,7 +54,7 @@ struct UpgradeTests {
 
     @Test("Hosts lose no acknowledged write")
     func hosts() async throws {
-        let (bank, old) = (try await Bank(), "\(folder)/BankExample")
+        let (bank, old) = (try await Bank(), "\(folder)/ReleasedBank")
         (bank.program, bank.environment) = (old, ["RAFT_HOLD_CLUSTER_VERSION": "1"])
         for id in 1...3 { try bank.start(id) }
         for id in 1...3 { try await bank.untilServing(id) }
@@ -75,7 +76,7 @@ struct UpgradeTests {
 
     @Test("An application loses no job, and finishes none twice")
     func application() async throws {
-        let (queue, old) = (try await Queue(), "\(folder)/JobQueueExample")
+        let (queue, old) = (try await Queue(), "\(folder)/ReleasedJobQueue")
         queue.program = old
         for id in 1...3 { try queue.start(id, "data") }
         let worker = try queue.example(["work"])

@@ -30,17 +30,9 @@ struct ErrorReasonTests {
         }
     }
 
-    @Test("A reason of a later release keeps its name, and errors compare as they did without reasons")
+    @Test("A reason of a later release keeps its name")
     func later() async {
         let error = await error(RPCStatus(refusing: "x", code: "new")) { _ = try await $0.put([1], [2]) }
-        #expect(error?.reason?.description == "new" && error == RaftClientError(.refused, "a: x"))
-    }
-
-    @Test("Only a node that cannot decode a change of permissions is said to need an update")
-    func olderNode() async {
-        let change = AccessChange.addRoleWithAnyName("a:b")
-        let old = await error(RPCStatus(.invalidArgument, "x")) { try await $0.changeAccess(change) }
-        let new = await error(RPCStatus(RaftError(.invalidConfiguration, "x"))) { try await $0.changeAccess(change) }
-        #expect(old?.message == "a: x; update all members first" && new?.message == "a: x")
+        #expect(error?.reason?.description == "new" && error?.code == .refused && error?.message == "a: x")
     }
 }

@@ -558,19 +558,18 @@ struct KeyValueClientTests {
         #expect(cluster.connected == ["b", "c"])
     }
 
-    @Test(
-        "A member is added with its zone in one request, or in two if the leader ignores it", arguments: [true, false])
-    func addsMember(isRecorded: Bool) async throws {
+    @Test("A member is added with its zone in one request")
+    func addsMember() async throws {
         let cluster = FakeCluster()
         let requests = Locked<[ConfigurationRequest]>([])
         cluster.node("a") { _, request, _ throws(RPCStatus) in
             let change = try ChangeMembershipRequest(decoding: request)
             requests.withLock { $0.append(change.request) }
-            return ChangeMembershipResponse(hasRecordedPlace: isRecorded).encoded()
+            return []
         }
         try await cluster.client().addMember(4, at: "d:1", zone: "oslo", isWitness: true)
         let add = ConfigurationRequest.add(4, address: "d:1", promotedWhenReady: nil, zone: "oslo", isWitness: true)
-        #expect(requests.withLock { $0 } == (isRecorded ? [add] : [add, .zone(4, "oslo")]))
+        #expect(requests.withLock { $0 } == [add])
     }
 
     @Test("A complete membership change is sent to the leader, and waits while another change is in progress")
@@ -583,7 +582,7 @@ struct KeyValueClientTests {
             #expect(change.request == .membership(.add(4, address: "d:1")) && change.waiting)
             #expect(change.seen == LogID(term: 3, index: 41))
             if call < 4 { throw RPCStatus(RaftError(.changeInProgress, "another")) }
-            return ChangeMembershipResponse().encoded()
+            return []
         }
         try await cluster.client().changeMembership(
             .add(4, address: "d:1"), waiting: true, ifUnchangedSince: LogID(term: 3, index: 41))

@@ -91,7 +91,7 @@ struct WriteLaneTests {
 
     private func busyLane(of client: KeyValueClient) throws -> Lane {
         let lane = try #require(client.router.lane(forWrites: ClientMethods.put))
-        while lane.beginBypass(byteCount: 1, now: .zero) {}
+        while lane.beginBypass(byteCount: 1) {}
         return lane
     }
 
@@ -170,14 +170,6 @@ struct WriteLaneTests {
         try await batch(of: client()).answer(.failure(RPCStatus(.resourceExhausted, "2 calls are in progress")))
         #expect(try await ends() == ["1", "2", "3"])
         #expect(node.alone.withLock { $0.count } == 3)
-    }
-
-    @Test("A server without batches gets single calls")
-    func olderRelease() async throws {
-        let client = try await client()
-        try await batch(of: client).answer(.failure(RPCStatus(.unimplemented, "there is no such method")))
-        for key in 4...6 { put(UInt8(key), client) }
-        #expect(node.turn().map(\.method) == Array(repeating: ClientMethods.put, count: 6))
     }
 
     @Test("A write that is cancelled while it waits is not sent")

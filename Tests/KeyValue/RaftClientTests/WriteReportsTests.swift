@@ -80,12 +80,9 @@ struct WriteReportsTests {
         await client.close()
     }
 
-    @Test(
-        "A client stops its reports if the leader does not want them or is of an older release",
-        arguments: [.success(ReportWritesResponse(isWanted: false)), .failure(RPCStatus(.unimplemented, "no method"))]
-            as [Result<ReportWritesResponse, RPCStatus>])
-    func refused(answer: Result<ReportWritesResponse, RPCStatus>) async throws {
-        let (client, _, _) = try await reportingClient(answer)
+    @Test("A client stops its reports if the leader does not want them")
+    func refused() async throws {
+        let (client, _, _) = try await reportingClient(.success(ReportWritesResponse(isWanted: false)))
         let later = client.clock.now + .seconds(2)
         try await until {
             var reports = client.router.directory.withLock { $0.reports }

@@ -37,7 +37,7 @@ extension KeyValueMachine {
     /// Replaces the state with a snapshot of `other`, taken after entry `last` of term 1.
     func restore(from other: KeyValueMachine, through last: UInt64, pieceBytes: Int = 100) throws {
         let last = LogID(term: 1, index: LogIndex(last))
-        let snapshot = try other.snapshot(for: KeyValueCommand.newestVersion)
+        let snapshot = try other.snapshot()
         var contents = SnapshotContents(try snapshot.stored(through: last), pieceBytes: pieceBytes)
         try restore(&contents, through: last)
     }

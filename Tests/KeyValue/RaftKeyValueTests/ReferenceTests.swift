@@ -44,7 +44,7 @@ struct ReferenceTests {
             case 0:
                 // A follower that gets the snapshot continues in place of the state machine.
                 let last = LogID(term: 1, index: LogIndex(next - 1))
-                let snapshot = try machine.snapshot(for: round.isMultiple(of: 2) ? KeyValueCommand.newestVersion : 0)
+                let snapshot = try machine.snapshot()
                 var contents = SnapshotContents(try snapshot.stored(through: last), pieceBytes: 100)
                 name = "\(round)"
                 let follower = try KeyValueMachine(in: directory, name, mapBytes: mapBytes)

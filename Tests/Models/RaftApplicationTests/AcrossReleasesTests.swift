@@ -43,9 +43,9 @@ private enum WithCards: ActorService {
 @Suite("Different releases of actors compare their states")
 struct AcrossReleasesTests {
     private func state<Service: ActorService, Target: Quota>(
-        _: Service.Type, _: Target.Type, using count: Int = 1, at version: ClusterVersion = .newest
+        _: Service.Type, _: Target.Type, using count: Int = 1
     ) throws -> CodedState {
-        var replica = LoneReplica(ActorGroup<Service>(), version: version)
+        var replica = LoneReplica(ActorGroup<Service>())
         try replica.apply(.init(UseQuota<Target>(count: count), to: "ann", key: "first"))
         try replica.apply(.init(UseQuota<Target>(), to: "bob"))
         return try #require(CodedState.of(replica.machine))
@@ -76,7 +76,5 @@ struct AcrossReleasesTests {
         let old = try state(Quotas<Tagged>.self, Tagged.self)
         #expect(!areCompared(old, try state(Quotas<RenamedList>.self, RenamedList.self)))
         #expect(!areCompared(old, old, accepts: true))
-        let held = try state(Quotas<Tagged>.self, Tagged.self, at: .standbys)
-        #expect(!areCompared(held, held))
     }
 }

@@ -25,7 +25,7 @@ struct DeliveryTests {
                 purpose: .message, sender: ActorAddress(kind: "k", id: id), receiver: ActorAddress(kind: "k", id: "b"),
                 name: name, body: ArraySlice(repeating: 0, count: byteCount))
             let stamp = MessageStore.Stamp(
-                id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0))
+                id: LogID(term: term, index: LogIndex(index)), time: LeaderTime(nanoseconds: 0), logsMessages: false)
             store.send(message, on: route, in: stamp, version: 0)
             applied = index
         }
@@ -80,7 +80,7 @@ struct DeliveryTests {
         }
         var sender = Sender(store: try MessageStore(store.progress, messages: store.encodedMessages[...]), applied: 2)
         try sender.store.retryHeld(
-            in: MessageStore.Stamp(id: LogID(term: 1, index: 2), time: LeaderTime(nanoseconds: 0)))
+            in: MessageStore.Stamp(id: LogID(term: 1, index: 2), time: LeaderTime(nanoseconds: 0), logsMessages: false))
         try sender.run(seconds: 1, to: &receiver)
         #expect(receiver.names == ["b", "c", "trapped"] && sender.store.held.isEmpty && sender.store.waitingCount == 0)
     }
@@ -129,7 +129,8 @@ struct DeliveryTests {
             let message = AddressedMessage(
                 purpose: .message, sender: sender, receiver: other, name: "m", body: [], note: [114])
             let (count, stamp) = (
-                store.returnedCount, MessageStore.Stamp(id: LogID(term: 1, index: 1), time: .unstamped)
+                store.returnedCount,
+                MessageStore.Stamp(id: LogID(term: 1, index: 1), time: .unstamped, logsMessages: false)
             )
             store.send(message, on: Self.route, in: stamp, version: 0)
             return store.returnedCount > count
@@ -266,14 +267,13 @@ struct DeliveryTests {
         var acknowledgement: [UInt8] = []
         acknowledgement.put(receiver.store.inboxes[0].acknowledgement)
         #expect(
-            try MessageStore(DeliveryProgress(decoding: progress.encoded[...]), messages: messages[...]).digest(
-                at: .standbys)
-                == store.digest(at: .standbys))
+            try MessageStore(DeliveryProgress(decoding: progress.encoded[...]), messages: messages[...]).digestOfBytes
+                == store.digestOfBytes)
 
         func use(_ store: MessageStore) throws {
             var (sender, receiver) = (Sender(store: store), Receiver(store: store))
             sender.send("d", at: 3)
-            _ = (store.digest(at: .standbys), store.backlog(of: ActorAddress(kind: "k", id: "a")))
+            _ = (store.digestOfBytes, store.backlog(of: ActorAddress(kind: "k", id: "a")))
             _ = DeliveryProgress.gaps(in: [store.progress, progress], after: [progress])
             try sender.run(seconds: 1, to: &receiver)
         }

@@ -13,6 +13,13 @@ private struct Courier: Application, Codable {
     func apply(_ command: Reminders.Command, in context: inout Context) {}
 }
 
+extension PendingEffects {
+    fileprivate mutating func appendLogged(_ effect: Effect, _ id: EffectID) {
+        append(effect, id)
+        log(through: id.index)
+    }
+}
+
 @Suite("The slots of effects")
 struct DutyRulesTests {
     private var context = ApplicationContext<Reminders>()
@@ -29,14 +36,14 @@ struct DutyRulesTests {
         context.setTimer("bad", at: context.now)
         try context.apply(.passedUpkeep(done: [], timers: [ShownValue("bad").id]))
         context.setTimer("bad", at: context.now)
-        #expect(context.timers.heldCount == 1 && step(at: 1, slotCount: 1).upkeep == nil)
+        #expect(context.timers.heldCount == 1 && context.dueTime(of: "bad") != context.now)
         try context.apply(.resumeTimer(encoded: nil))
         #expect(context.timers.heldCount == 0 && context.dueTime(of: "bad") == context.now)
     }
 
     private mutating func request(_ index: LogIndex) -> EffectID {
         let id = EffectID(index: index, number: 0)
-        context.effects.append("", id)
+        context.effects.appendLogged("", id)
         return id
     }
 
@@ -76,7 +83,9 @@ struct DutyRulesTests {
     mutating func queues() {
         var context = ApplicationContext<Courier>()
         let ids = (1...9 as ClosedRange<UInt64>).map { EffectID(index: LogIndex($0), number: 0) }
-        for (at, id) in ids.enumerated() { context.effects.append(at < 4 ? "usual" : at < 8 ? "single" : "other", id) }
+        for (at, id) in ids.enumerated() {
+            context.effects.appendLogged(at < 4 ? "usual" : at < 8 ? "single" : "other", id)
+        }
         #expect(rules.step(context, time: .unstamped, now: .zero, slotCount: 0).start == [])
         let started = rules.step(context, time: .unstamped, now: .zero, slotCount: 2).start
         #expect(started.map(\.id).sorted() == [ids[0], ids[1], ids[4], ids[8]])
@@ -87,7 +96,7 @@ struct DutyRulesTests {
     @Test("After its last attempt an effect is only given up, with its own reason, also if all attempts hang")
     mutating func givingUp() throws {
         var context = ApplicationContext<Courier>()
-        context.effects.append("brief", EffectID(index: 1, number: 0))
+        context.effects.appendLogged("brief", EffectID(index: 1, number: 0))
         func step(_ rules: inout DutyRules, at seconds: Int) -> DutyRules.Step {
             rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: 4, timeout: .seconds(10))
         }

@@ -29,7 +29,7 @@ private enum Firm: ActorService {
 struct EffectKeyTests {
     private let people = (0..<20).map { "person \($0 % 18)" }
 
-    private func context(paying people: [String], version: ClusterVersion = .unorderedEffects) throws
+    private func context(paying people: [String], version: ClusterVersion = .six) throws
         -> ApplicationContext<
             ActorGroup<Firm>
         >
@@ -74,15 +74,21 @@ struct EffectKeyTests {
 
     @Test(
         "At other cluster versions they follow the requests",
-        arguments: [ClusterVersion.idempotencyKeys, .loggedEffects])
+        arguments: [ClusterVersion.five, .lowest])
     func otherVersions(version: ClusterVersion) throws {
         #expect(try byKey(context(paying: people, version: version)) == people)
     }
 
-    @Test("The effects still begin in the order of their requests, also after a snapshot")
+    @Test("After a snapshot and the rise, the effects begin in the order of their requests")
     func order() throws {
-        var context = try context(paying: people)
-        context.effects = PendingEffects(context.effects.records, offsets: context.effects.offsets ?? [])
+        var replica = LoneReplica<ActorGroup<Firm>>(ActorGroup(), version: .six)
+        try replica.apply(.init(Payroll.Pay(people: people), to: "a"))
+        try replica.restore(replica.snapshot())
+        replica.machine.context.clusterVersion = .lowest
+        let record = replica.machine.context.effects.nextRecord(
+            through: replica.machine.context.entry.index, limit: 1 << 16)
+        for part in record.parts(ofAtMost: 1 << 16) { _ = try replica.apply(content: .effects(replica.time, part)) }
+        let context = replica.machine.context
         var rules = DutyRules(maximumReportCount: 10)
         let step = rules.step(context, time: context.now, now: .zero, slotCount: 100)
         #expect(step.start.map { context.effects[$0.id]?.value as? String } == people)

@@ -161,7 +161,7 @@ struct EffectRecordTests {
 
     @Test(
         "A start compares the values of effects only where they are not logged",
-        arguments: [ClusterVersion.unorderedEffects, .loggedEffects])
+        arguments: [ClusterVersion.six, .lowest])
     func fingerprint(version: ClusterVersion) throws {
         func field(paying person: String) throws -> [UInt8] {
             var bytes: [UInt8] = []
@@ -170,7 +170,7 @@ struct EffectRecordTests {
             }
             return bytes
         }
-        #expect(try (field(paying: "a") == field(paying: "b")) == (version == .loggedEffects))
+        #expect(try (field(paying: "a") == field(paying: "b")) == (version == .lowest))
     }
 
     @Test("A build keeps an effect that it cannot read, also in its snapshots")
@@ -212,56 +212,24 @@ struct EffectRecordTests {
 
     @Test(
         "Pending effects keep their keys and their order, and one that ends meanwhile stays ended",
-        arguments: [ClusterVersion.idempotencyKeys, .unorderedEffects])
+        arguments: [ClusterVersion.five, .six])
     func rise(from version: ClusterVersion) throws {
         var replica = try Replica(paying: ["c", "a", "b"], version: version)
-        let before = replica.payments
-        #expect(before == (version == .unorderedEffects ? ["2.2 c", "2.0 a", "2.1 b"] : ["2.0 c", "2.1 a", "2.2 b"]))
-        let report = replica.machine.context.report(of: [replica.started[1].id])
+        var logged = replica
+        logged.machine.context.effects.log(through: replica.machine.context.entry.index)
+        let before = logged.payments
+        try #require(before == (version == .six ? ["2.2 c", "2.0 a", "2.1 b"] : ["2.0 c", "2.1 a", "2.2 b"]))
+        let report = replica.machine.context.effects.report(
+            [logged.started[1].id], through: replica.machine.context.entry.index, of: ActorGroup<Firm>.self)
         let saved = try replica.snapshot()
 
-        replica.machine.context.clusterVersion = .loggedEffects
+        replica.machine.context.clusterVersion = .lowest
         try replica.restore(saved)
         let record = replica.nextRecord()
         _ = try replica.apply(content: .upkeep(replica.time, done: report))
         try replica.restore(replica.snapshot())
         try replica.apply(record: record)
         #expect(replica.payments == [before[0], before[2]])
-    }
-
-    @Test("Effects that are under way at cluster version 6 keep their keys after the rise", arguments: [false, true])
-    func upgrade(hasSnapshots: Bool) throws {
-        let cluster = try TestCluster(Firm.self) {
-            $0.raisesClusterVersion = false
-            $0.snapshotPolicy = hasSnapshots ? SnapshotPolicy(entryCount: 2) : .manual
-        }
-        _ = try cluster.leader()
-        try cluster.advance(by: .seconds(1))
-        try cluster.call(nil) { member, done in
-            member.node.change(
-                .version(.unorderedEffects), ifUnchangedSince: nil, timeout: .seconds(30), completion: done)
-        }
-        var keys: [String: Set<String>] = [:]
-        var failing: Set = ["ann", "cy", "dan", "fay"]
-        cluster.onEffect(of: Payroll.self) { person, _, key in
-            keys[person, default: []].insert(key)
-            if failing.contains(person) { throw Unexpected("no answer") }
-        }
-        try cluster.send(Payroll.Pay(people: ["dan", "bob", "cy", "ann"]), to: "a")
-        try cluster.advance(by: .seconds(1))
-        #expect(keys["ann"]?.first?.hasSuffix(".0") == true && keys["dan"]?.first?.hasSuffix(".3") == true)
-
-        failing.remove("cy")
-        try cluster.raiseVersion()
-        try cluster.send(Payroll.Pay(people: ["fay", "eve"]), to: "a")
-        for node in 1...3 as ClosedRange<UInt64> {
-            try cluster.restart(NodeID(node))
-            try cluster.advance(by: .seconds(3))
-        }
-        failing = []
-        try cluster.advance(by: .seconds(30))
-        #expect(keys.values.allSatisfy { $0.count == 1 } && Set(keys.values.joined()).count == 6, "\(keys)")
-        #expect(cluster.effects(of: Payroll.self).map(\.effect).sorted() == ["ann", "bob", "cy", "dan", "eve", "fay"])
     }
 
     // MARK: Clusters

@@ -41,8 +41,20 @@ private enum Post: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
+private enum EarlierPost: ActorService {
+    static let actors = Post.actors
+    static func allows(_ call: ActorCall) -> Bool { true }
+}
+
 @Suite("Effects that are given up")
 struct GivingUpTests {
+    /// All members run version 1, and version 0 is in use.
+    private func heldRollout() throws -> TestCluster<ActorGroup<Post>> {
+        let cluster = try TestCluster(from: TestRelease(EarlierPost.self), to: TestRelease(Post.self))
+        for node in [1, 2, 3] as [NodeID] { try cluster.upgrade(node) }
+        return cluster
+    }
+
     private func failures(_ cluster: TestCluster<ActorGroup<Post>>, of id: String) throws -> [[String]?] {
         try cluster.readEverywhere { $0[Outbox.self, id]?.failures }
     }
@@ -77,7 +89,7 @@ struct GivingUpTests {
 
     @Test("A held version does not switch off a limit of an earlier version")
     func heldWithEarlierLimit() throws {
-        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        let cluster = try heldRollout()
         var attemptCount = 0
         cluster.onEffect(of: Outbox.self) { _, _, _ in
             attemptCount += 1
@@ -90,7 +102,7 @@ struct GivingUpTests {
 
     @Test("A limit that may be new waits for the version, and the effect is repeated meanwhile")
     func heldWithNewLimit() throws {
-        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        let cluster = try heldRollout()
         var attemptCount = 0
         cluster.onEffect(of: Outbox.self) { _, _, _ in
             attemptCount += 1
@@ -126,7 +138,7 @@ struct GivingUpTests {
         "Beyond a limit that has waited, an attempt whose call had to wait too is repeated, and the last error is reported",
         arguments: [true, false])
     func refusedBeyondLimit(succeeds: Bool) throws {
-        let cluster = try TestCluster(Post.self) { $0.raisesClusterVersion = false }
+        let cluster = try heldRollout()
         var failure: (any Error)? = Bounce()
         cluster.onEffect(of: Outbox.self) { _, _, _ in if let failure { throw failure } }
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")

@@ -43,7 +43,7 @@ struct HeldWorkTests {
         try replica.apply(.set("held", after: .zero))
         try lead(with: TimerHolds(names: ["timer"]))
         #expect(replica.machine.context.dueTime(of: "held") == replica.time)
-        replica.machine.context.clusterVersion = .standbys
+        replica.machine.context.clusterVersion = .four
         #expect(replica.machine.context.dueTime(of: "held") == .trapped)
     }
 
@@ -51,7 +51,7 @@ struct HeldWorkTests {
     mutating func effects() {
         let ids = (0..<3).map { EffectID(index: 1, number: $0) }
         for id in ids { replica.machine.context.effects.append("", id) }
-        replica.machine.context.clusterVersion = .heldNames
+        replica.machine.context.effects.log(through: 1)
         rules.hold(ids[0], because: "held")
         #expect(step().start.map(\.id) == [ids[1]])
         rules.hold(ids[1], because: "held")
@@ -66,30 +66,13 @@ struct HeldWorkTests {
 
     @Test(
         "An effect whose gaveUp has trapped stays pending from version 5 on",
-        arguments: [ClusterVersion.standbys, .heldNames])
+        arguments: [ClusterVersion.four, .five])
     func gaveUp(version: ClusterVersion) throws {
         var context = LoneReplica(Reminders(), version: version).machine.context
         let id = EffectID(index: 1, number: 0)
         context.effects.append("", id)
         try context.apply(.passedGiveUp(id))
-        #expect((context.effects[id] != nil) == (version == .heldNames))
-    }
-
-    @Test("Below cluster version 5, messages whose name is held stay with their sender until the hold ends")
-    func heldNameInOldGroup() throws {
-        let ledger = TrapLedger([], build: "a", applied: nil, seed: 1, save: { _ in true })
-        let cluster = try TestCluster(Loft.self, nodeCount: 1) {
-            $0.raisesClusterVersion = false
-            $0.environment.traps = ledger
-        }
-        _ = ledger.hold(.command, named: "pigeon/word")
-        try cluster.send(Pigeon.Fly.tell(["hello"], to: "b"), to: "a")
-        try cluster.advance(by: .seconds(3))
-        let backlog = try cluster.send(Pigeon.Fly.tell([], to: "b"), to: "a")
-        #expect(backlog == 1)
-        _ = ledger.release(nil)
-        try cluster.deliverMessages()
-        #expect(try cluster.read(Pigeon.Diary(), of: "b") == ["hello from a"])
+        #expect((context.effects[id] != nil) == (version == .five))
     }
 
     @Test("The name of an application's command is its case")

@@ -152,10 +152,10 @@ struct IdempotencyKeyTests {
         var random = RandomSource(seed: UInt64(seed))
         var model = Model()
         // Only the second one is ever restored.
-        var replicas = [LoneReplica(Group(), version: .standbys), LoneReplica(Group(), version: .standbys)]
+        var replicas = [LoneReplica(Group(), version: .four), LoneReplica(Group(), version: .four)]
         for step in 0..<400 {
             if step == 50 * (seed - 1) {
-                for at in replicas.indices { replicas[at].machine.context.clusterVersion = .hashedKeys }
+                for at in replicas.indices { replicas[at].machine.context.clusterVersion = .five }
                 model.storesRefusals = false
             }
             let call = Call(using: &random)
@@ -209,32 +209,27 @@ struct IdempotencyKeyTests {
         }
     }
 
-    @Test("Below cluster version 5, a key has the bytes and the digest that release 0.5.0 gives it")
-    func releasedForm() throws {
-        var replica = LoneReplica(Group(), version: .standbys)
+    @Test("A key of an entry below cluster version 5 keeps its name and its digest through a snapshot")
+    func namedKey() throws {
+        var replica = LoneReplica(Group(), version: .four)
         try replica.apply(.init(payment, to: "b", key: "k"), as: "c")
         let name = Array("\u{1}\0c\u{1}\0a\u{1}\0b\u{1}\0k".utf8)
-        let message: [UInt8] = [0xA1, 0x66] + Array("amount".utf8) + [1]
-        var expected: [UInt8] = []
-        expected.put(counted: name)
-        expected.put(StableHash.mix(StableHash.fnv("pay".utf8), StableHash.fnv(message)))
-        expected.put(counted: [1])
-        expected.put((replica.time + .seconds(60)).nanoseconds)
-        expected += "RAFTAPP1".utf8
-        let saved = try replica.snapshot()
-        #expect(saved.starts(with: "RAFTMSG1".utf8) && saved.indices.contains { saved[$0...].starts(with: expected) })
+        try replica.restore(replica.snapshot())
         #expect(replica.machine.context.keys.log.digest == StableHash.fnv(name))
+        replica.machine.context.clusterVersion = .lowest
+        try replica.apply(.init(payment, to: "b", key: "k"), as: "c")
+        #expect(replica.machine.context.keys.log.digest == StableHash.fnv(name), "the repetition adds no key")
     }
 
-    @Test("From cluster version 5 on, a group without messages forgets its keys", arguments: [false, true])
+    @Test("A group without messages forgets its keys, but not in an entry below version 5", arguments: [false, true])
     func idleGroup(isRaised: Bool) throws {
-        var replica = LoneReplica(Group(), version: isRaised ? .upkeepOfKeys : .standbys)
+        var replica = LoneReplica(Group(), version: isRaised ? .five : .four)
         try replica.apply(.init(payment, to: "a", key: "k"))
         replica.time += .seconds(120)
         var rules = DutyRules(maximumReportCount: 10)
         let step = rules.step(
             replica.machine.context, time: replica.time, now: .seconds(1), slotCount: 0, timeout: .zero)
-        #expect((step.upkeep != nil) == isRaised)
+        #expect(step.upkeep != nil)
         try replica.upkeep()
         #expect(replica.machine.context.keys.isEmpty == isRaised)
     }

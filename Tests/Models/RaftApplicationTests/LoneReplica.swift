@@ -51,3 +51,12 @@ struct LoneReplica<Machine: Application> {
         try machine.restore(&contents, through: last)
     }
 }
+
+extension PendingEffects {
+    /// Applies the leader's record of these entries, without which their effects cannot start.
+    mutating func log(through index: LogIndex) {
+        for part in nextRecord(through: index, limit: 1 << 16).parts(ofAtMost: 1 << 16) {
+            do { try apply(part, in: index.next) } catch { Issue.record(error) }
+        }
+    }
+}

@@ -81,17 +81,11 @@ struct MembersTests {
 
     @Test("An application gets the members after the migration of the same entry")
     func application() throws {
-        let cluster = try TestCluster(
-            configure: {
-                $0.applicationVersion = 2
-                $0.raisesClusterVersion = false
-            }, machine: { Journal() })
-        try cluster.propose(Assign(job: "a", node: 1))
-        try cluster.raiseVersion()
+        let cluster = try TestCluster(configure: { $0.applicationVersion = 2 }, machine: { Journal() })
         try cluster.propose(Assign(job: "b", node: 1))
         try [1, 2, 3].forEach(cluster.restart)
         for lines in try cluster.readEverywhere({ $0.lines }) {
-            #expect(lines.prefix(4) == ["version 0", "migration", "3 members", "version 2"])
+            #expect(lines.prefix(2) == ["migration", "3 members"] && lines.contains("version 2"))
         }
     }
 }

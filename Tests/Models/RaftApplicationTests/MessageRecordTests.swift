@@ -142,7 +142,7 @@ struct MessageRecordTests {
             earlier.logsMessages = false
             for stamp in [earlier, Self.stamp(2)] { store.send(message, on: Self.route, in: stamp, version: 0) }
             store.park(message, as: .queued, in: Self.stamp(3))
-            return store.digest(at: .loggedMessages)
+            return store.digest
         }
         #expect(digest(to: "b", byteCount: 1) == digest(to: "b", byteCount: 2))
         #expect(digest(to: "b", byteCount: 1) != digest(to: "c", byteCount: 1))

@@ -98,30 +98,6 @@ struct MessagesBetweenActorsTests {
         #expect(try cluster.read { $0.actorCount } == 1)
     }
 
-    @Test("A key enters no log beside a member that cannot read it, and then raises the version of the cluster")
-    func keysBesideOlderMembers() throws {
-        let older = Locked<Set<NodeID>>([3])
-        let cluster = try TestCluster(
-            Loft.self,
-            configure: {
-                $0.environment.olderMembers = { older.withLock { $0 } }
-                $0.raisesClusterVersion = false
-            })
-        let word = Pigeon.Word("hello")
-        let refusal = #expect(throws: RaftError.self) { try cluster.send(word, to: "a", key: "k") }
-        #expect(refusal?.code == .unsupportedByMembers && refusal?.outcome == .unknown)
-        #expect(try cluster.send(word, to: "a") == 1)
-
-        // Node 9 is no member.
-        older.withLock { $0 = [9] }
-        #expect(try cluster.send(word, to: "a", key: "k") == 2)
-
-        // From version 5 on, it is the older member that gets no entries.
-        try cluster.raiseVersion()
-        older.withLock { $0 = [3] }
-        #expect(try cluster.send(word, to: "a", key: "l") == 3)
-    }
-
     @Test("A key applies one caller's message once, also after restarts, until its time is over")
     func keys() throws {
         let (cluster, word) = (try TestCluster(Loft.self), Pigeon.Word("hello"))

@@ -43,11 +43,9 @@ struct MigrationTests {
     func application() throws {
         let cluster = try TestCluster(
             configure: { ($0.applicationVersion, $0.raisesClusterVersion) = (3, false) }, machine: { Journal() })
-        try cluster.propose(.spin(1))
-        try cluster.raiseVersion()
         try cluster.runWithFaults(for: .seconds(5)) { _ in .spin(1) }
         for lines in try cluster.readEverywhere({ $0.lines }) {
-            #expect(lines.prefix(3) == ["0", "two", "three"] && Set(lines.dropFirst(3)) == ["3"])
+            #expect(lines.prefix(2) == ["two", "three"] && Set(lines.dropFirst(2)) == ["3"])
         }
     }
 }

@@ -52,7 +52,7 @@ private final class Leader {
     private var sending = SenderRules(maximumCommandBytes: 1 << 20)
     private var redelivery = RedeliveryRules()
 
-    init() { machine.context.clusterVersion = .loggedMessages }
+    init() { machine.context.clusterVersion = .five }
 
     var store: MessageStore { machine.context.messageStore }
     var states: [ParkedMessage.State] { store.parked.all.map(\.state) }

@@ -61,8 +61,8 @@ struct TimerIsolationTests {
     @Test("A faulty one changes neither the random numbers nor the effects of others", arguments: [[], [0], [3, 4]])
     func neighbours(timers: [Int]) throws {
         // The leader's report has notes only at a version that does not log effects.
-        let leader = try replica(faulty: [1], version: .unorderedEffects)
-        var follower = try replica(faulty: timers, version: .unorderedEffects)
+        let leader = try replica(faulty: [1], version: .six)
+        var follower = try replica(faulty: timers, version: .six)
         let context = leader.machine.context
         let report = context.effects.report(
             leader.effectIDs(of: "faulty"), through: context.entry.index, of: ActorGroup<Game>.self)
@@ -77,7 +77,7 @@ struct TimerIsolationTests {
 
     @Test("Before cluster version 5, they share the entry's random numbers and its count of effects")
     func oldEntries() throws {
-        let old = try replica(faulty: [1], version: .standbys)
+        let old = try replica(faulty: [1], version: .four)
         var context = old.machine.context
         context.begin(context.entry, at: old.time, for: nil)
         let shared = (0..<4).map { _ in context.random.next() }

@@ -175,15 +175,14 @@ struct TimerTableTests {
         #expect(["0", "1"].map { replica.machine.application[Sleeper.self, $0]?.ringCount } == [0, 1])
     }
 
-    @Test("Below cluster version 5 a snapshot has the old form, and replicas agree after the rise")
+    @Test("Replicas agree after the rise from cluster version 4, also one that has restored a snapshot")
     func rise() throws {
-        var running = try replica(timerCount: 70, version: .standbys)
+        var running = try replica(timerCount: 70, version: .four)
         var restored = running
         let saved = try running.snapshot()
-        #expect(saved.starts(with: "RAFTAPP1".utf8))
         try restored.restore(saved)
-        running.machine.context.clusterVersion = .pagedTimers
-        restored.machine.context.clusterVersion = .pagedTimers
+        running.machine.context.clusterVersion = .five
+        restored.machine.context.clusterVersion = .five
         #expect(try running.digest() == restored.digest())
         #expect(StateFingerprint.of(running.machine) == StateFingerprint.of(restored.machine))
     }

@@ -95,8 +95,8 @@ struct TimerTests {
             for _ in 1...3 { try replica.upkeep() }
             return replica.machine.application.fired
         }
-        #expect(try fired(in: .noPastTimers) == ["spin", "other", "spin", "spin"])
+        #expect(try fired(in: .five) == ["spin", "other", "spin", "spin"])
         // Older entries replay as they were applied.
-        #expect(try fired(in: .standbys) == ["spin", "spin", "spin"])
+        #expect(try fired(in: .four) == ["spin", "spin", "spin"])
     }
 }

@@ -253,8 +253,6 @@ struct WaitingTests {
                 return error.code == .notLeader || error.code == .leaderChanged
             }
         }
-        let make = ProposalOptions.init
-        #expect(make(nil, nil, nil, .never).isForwardingChosen)
         var options = ProposalOptions()
         #expect(!options.isForwardingChosen && ProposalOptions(forwarding: .never).isForwardingChosen)
         options.forwarding = .never
@@ -279,7 +277,6 @@ struct WaitingTests {
         _ = try await retrying { try await node.propose(.set("a", after: .seconds(50_000))) }
         lab.skews.withLock { $0 = [:] }
         try await eventually("the offset shows") { [node] in node.gauges["time_offset_seconds"] ?? 0 > 990_000 }
-        try await retrying { try await node.raft.membership.raiseVersion(to: AgendaRepair.clusterVersion) }
         let before = try await view()
         #expect(await reset(before) == nil)
         #expect(await reset(before)?.contains("not ahead") == true)

@@ -30,8 +30,24 @@ struct CodedDigestTests {
         #expect(try digest(restored) == digest(State()))
     }
 
+    @Test("It does not depend on the order of a set inside several wrappers")
+    func wrappedSets() throws {
+        struct Wrapper<Value: Codable & Hashable>: Codable, Hashable {
+            var value: Value
+
+            init(_ value: Value) { self.value = value }
+            init(from decoder: any Decoder) throws { value = try Value(from: decoder) }
+            func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+        }
+        let numbers = Set(0..<100)
+        var reordered = numbers
+        reordered.reserveCapacity(10_000)
+        try #require(Array(numbers) != Array(reordered))
+        #expect(try digest(Wrapper(Wrapper(numbers))) == digest(Wrapper(Wrapper(reordered))))
+    }
+
     @Test("It is the same in every process and release of one format")
-    func pinned() throws { #expect(try [CodedDigest.format, digest(State())] == [1, 17_152_476_799_123_073_880]) }
+    func pinned() throws { #expect(try [CodedDigest.format, digest(State())] == [2, 17_152_476_799_123_073_880]) }
 
     @Test("A type that writes its set as a list by hand has one digest")
     func codedByHand() throws {

@@ -18,32 +18,25 @@ private struct Files: StateMachine, Codable {
 struct DataTests {
     private let upload = Files.Upload(contents: Data(repeating: 200, count: 1000))
 
-    private func encoded(in version: ClusterVersion) -> [UInt8] {
-        var bytes: [UInt8] = []
-        DataForm().using({ version }, { upload.encode(into: &bytes) })
-        return bytes
-    }
-
-    @Test("It is written as earlier releases read it until the version allows bytes, and both forms are read")
+    @Test("It is written as bytes, and also read from the list of numbers that earlier releases have stored")
     func forms() throws {
         struct Numbers: ReplicatedCommand, Codable { var contents: [UInt16] }
         var numbers: [UInt8] = []
         Numbers(contents: upload.contents.map(UInt16.init)).encode(into: &numbers)
-        #expect(encoded(in: .places) == numbers)
-        #expect(encoded(in: .bytes).count < 1020)
-        for version in [ClusterVersion.places, .bytes] {
-            #expect(try Files.Upload(decoding: encoded(in: version)[...]) == upload)
-        }
+        var bytes: [UInt8] = []
+        upload.encode(into: &bytes)
+        #expect(bytes.count < 1020 && numbers.count > 1800)
+        for form in [bytes, numbers] { #expect(try Files.Upload(decoding: form[...]) == upload) }
     }
 
-    @Test("Bytes are used only when every member reads them", arguments: [ClusterVersion.places, .bytes])
-    func cluster(oldest: ClusterVersion) throws {
+    @Test("A new cluster has bytes in its first command and its snapshots, even under a hold")
+    func cluster() throws {
         let (loop, network) = (ManualLoop(), LocalNetwork())
         let loops = NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop)
         var nodes: [RaftNode<Files>] = []
         for id in [1, 2] as [NodeID] {
             var configuration = Configuration(id: id)
-            if id == 2 { configuration.environment.supportedVersion = oldest }
+            configuration.raisesClusterVersion = false
             configuration.maximumCommandBytes = 3000
             nodes.append(
                 try RaftNode(
@@ -64,17 +57,11 @@ struct DataTests {
             try settle { nodes[0].propose(upload, options: .init(forwarding: .toLeader()), completion: $0) }
         }
         for node in nodes { try settle { node.start(completion: $0) } }
-        #expect(try propose(upload) == 1000)
-        // As numbers, this one is too large.
+        // As numbers, this one would be too large.
         let large = Files.Upload(contents: Data(repeating: 200, count: 2000))
-        if oldest == .bytes {
-            #expect(try propose(large) == 2000)
-        } else {
-            let error = #expect(throws: RaftError.self) { try propose(large) }
-            #expect(error?.code == .tooLarge)
-        }
+        #expect(try propose(large) == 2000)
         let snapshot = try settle { nodes[0].triggerSnapshot(completion: $0) }
-        #expect(oldest == .bytes ? snapshot.byteCount < 2100 : snapshot.byteCount > 2000)
+        #expect(snapshot.byteCount < 2100)
         for node in nodes { try settle { node.stop(completion: $0) } }
     }
 }

@@ -14,7 +14,7 @@ struct FoundationOracleTests {
 
         let restored = try CodedValue.state(type, from: CodedValue.state(value))
         #expect(restored == value, seed)
-        #expect(try CodedDigest.value(ofMessage: restored) == CodedValue.digest(of: value), seed)
+        #expect(try CodedDigest(of: restored).value == CodedValue.digest(of: value), seed)
         for isStrict in [true, false] {
             #expect(try CodedValue.message(type, from: CodedValue.message(value), isStrict: isStrict) == value, seed)
         }
@@ -40,23 +40,6 @@ struct FoundationOracleTests {
         let error = #expect(throws: RaftError.self) { try CodedValue.state([Payment].self, from: bytes) }
         #expect(
             error?.message.contains(#"0.inner: this version of the program does not know the field "note""#) == true)
-    }
-
-    @Test("What 0.5.0 cannot decode is refused by name before cluster version 5, and makes the node want that version")
-    func version() throws {
-        var random = RandomValues(seed: 1)
-        let values: [String: any Codable] = [
-            "account": Payment.bank(.init(account: .init(&random))), "signed.0": CodingPatterns.Numbers(&random),
-        ]
-        for (name, value) in values {
-            let form = DataForm()
-            let error = #expect(throws: RaftError.self) {
-                try form.using({ .standbys }, { try CodedValue.state(value) })
-            }
-            #expect(error?.message.contains(name) == true && error?.message.contains("cluster version 5") == true)
-            #expect(form.wantedVersion == .allCodableTypes)
-            _ = try form.using({ .allCodableTypes }, { try CodedValue.state(value) })
-        }
     }
 
     @Test("Decimals and dates in JSON mean what they mean to Foundation")

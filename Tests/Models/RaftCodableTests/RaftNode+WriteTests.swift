@@ -36,7 +36,6 @@ struct CodableWriteTests {
         }
         for node in nodes { try await node.start() }
         for node in nodes { try await body(node) }
-        for node in nodes { try await node.until { $0.clusterVersion >= .plainOutputs } }
         for node in nodes { try await body(node) }
         #expect(nodes.contains { $0.status.sessions.sessions > 0 })
         for node in nodes { await node.stop() }

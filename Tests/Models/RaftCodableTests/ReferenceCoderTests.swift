@@ -14,7 +14,7 @@ struct ReferenceCoderTests {
         var acceptedCount: UInt64 = 0
         for seed in 0..<count {
             var random = RandomValues(seed: seed)
-            let outcomes = try DataForm.$allowsBytes.withValue(seed % 2 == 0 ? .always : nil) { try run(seed, &random) }
+            let outcomes = try run(seed, &random)
             try #require(outcomes.difference == nil, "seed \(seed)")
             if outcomes.isAccepted { acceptedCount += 1 }
         }

@@ -162,9 +162,6 @@ struct AdminMessagesTests {
         }
         let waiting = ChangeMembershipRequest(.membership(all[0]), waiting: true)
         #expect(try ChangeMembershipRequest(decoding: waiting.encoded()) == waiting)
-        #expect(try ChangeMembershipResponse(decoding: ChangeMembershipResponse().encoded()) == .init())
-        let placed = ChangeMembershipResponse(hasRecordedPlace: true)
-        #expect(try ChangeMembershipResponse(decoding: placed.encoded()) == placed)
         // The decoder refuses what no configuration can contain, and the encoder does not trap on it.
         #expect(throws: RPCStatus.self) {
             try ChangeMembershipRequest(decoding: ChangeMembershipRequest(.membership(all[1])).encoded())

@@ -29,6 +29,14 @@ struct MembershipMessagesTests {
         #expect(status?.message == "this node does not support preference 99; update it")
     }
 
+    @Test("The version of the cluster and that of the program are different requests")
+    func versions() throws {
+        for request in [ConfigurationRequest.version(.newest), .programVersion(8)] {
+            let message = ChangeMembershipRequest(request)
+            #expect(try ChangeMembershipRequest(decoding: message.encoded()) == message)
+        }
+    }
+
     @Test("A request to push a snapshot names one member or all")
     func push() throws {
         for peer in [nil, 3] as [NodeID?] {

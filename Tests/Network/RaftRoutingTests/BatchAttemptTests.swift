@@ -178,15 +178,6 @@ struct BatchAttemptTests {
         #expect(try ProposeBatchRequest(decoding: next.request).commands.count == 2)
     }
 
-    @Test("A node without batches gets single calls from then on")
-    func olderRelease() async throws {
-        let (callers, _, attempt) = try await batch()
-        attempt.answer(.failure(RPCStatus(.unimplemented, "there is no such method")))
-        #expect(await ends(of: callers) == ["1", "2", "3"])
-        #expect(await ends(of: (4...20).map(start)).count == 17)
-        #expect(alone.count == 20 && node.attempts.withLock { $0.isEmpty })
-    }
-
     @Test("A command that has had no effect moves from an expired session to a new one")
     func expiredSession() async throws {
         let (callers, numbers, attempt) = try await batch()

@@ -110,6 +110,7 @@ struct CallPolicyTests {
         #expect(CallPolicy.judge(one, isRead: false, endpoint: "a") == .later)
         let all = RPCStatus(RaftError.quorumFull("full"))
         #expect(
-            CallPolicy.judge(all, isRead: false, endpoint: "a") == .give(up: RaftClientError(.unavailable, "a: full")))
+            CallPolicy.judge(all, isRead: false, endpoint: "a")
+                == .give(up: RaftClientError(.unavailable, all, from: "a")))
     }
 }

@@ -98,16 +98,12 @@ struct LaneRulesTests {
         #expect(rules.end(1, .answered, now: .zero).batch?.calls == [6])
     }
 
-    @Test("After a failure the waiting calls go alone; after a node without batches all do, for a while")
+    @Test("After a failure the waiting calls go alone")
     func failures() {
         var rules = busy()
         _ = rules.add(5)
         #expect(rules.end(1, .failed, now: .zero).alone == [5])
         #expect(rules.add(6)?.batch?.calls == [6])
-        _ = rules.add(7)
-        #expect(rules.end(2, .unsupported, now: .zero).alone == [7])
-        #expect(rules.add(8, deadline: .seconds(99), now: Rules.pause - .seconds(1))?.alone == [8])
-        #expect(rules.add(9, deadline: .seconds(99), now: Rules.pause)?.batch?.calls == [9])
     }
 
     @Test("Writes of keys wait for the connection's next turn, and never for another batch")
@@ -136,7 +132,7 @@ struct LaneRulesTests {
     @Test("A write bypasses the lane while few or very many are on their way, or if it is large")
     func bypass() {
         var rules = Rules(.turns, attemptTimeout: nil)
-        func bypasses(_ byteCount: Int = 10) -> Bool { rules.beginBypass(byteCount: byteCount, now: .zero) }
+        func bypasses(_ byteCount: Int = 10) -> Bool { rules.beginBypass(byteCount: byteCount) }
         #expect((1...5).map { _ in bypasses() } == [true, true, true, true, false])
         rules.endBypass()
         #expect([bypasses(), bypasses(), bypasses(5000)] == [true, false, true])
@@ -144,8 +140,6 @@ struct LaneRulesTests {
         #expect(bypasses())
         _ = rules.end(1, .answered, now: .zero)
         #expect(!bypasses())
-        _ = rules.end(2, .unsupported, now: .zero)
-        #expect(bypasses())
     }
 
     @Test("Whatever happens, each call leaves once, and none is held beyond its deadline", arguments: 1...20)

@@ -81,12 +81,4 @@ struct ReasonTests {
         guard case .forward(let reply) = try PeerCodec.decodeReply(bytes) else { throw Unexpected("another reply") }
         #expect(reply.result.failure?.isHeld == true)
     }
-
-    @Test("The sentence by which release 0.5.0 knows a hold is still sent, and understood")
-    func releasedSentence() {
-        let sentence = "The hold ends with another build of the program, or with `raft held retry"
-        #expect(Trap.remedy == sentence)
-        let status = RPCStatus(RaftError(.invalidConfiguration, "it has trapped. \(sentence) 1f`"))
-        #expect(RaftClientError.Reason(status) == .held)
-    }
 }

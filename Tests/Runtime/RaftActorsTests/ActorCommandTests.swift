@@ -287,20 +287,6 @@ struct ActorCommandTests {
         }
     }
 
-    @Test("A host without a method, as one of 0.4.0 is for these, refuses with the advice to upgrade")
-    func earlierRelease() async throws {
-        let hosts = try LibraryHosts(in: directory.path)
-        try await hosts.run { _ in
-            let router = CallRouter(
-                inspecting: hosts.layout.addresses, tls: try TLSContext(hosts.files("admin")), timeout: patience)
-            let later = RaftTransport.Method(id: 999, name: "Later", purpose: .admin, roles: [.admin])
-            await expect(.refused, "upgrade every host") {
-                try await router.router(of: "actors-0-of-4").call(later, [], isRead: true, nil) { $0 }
-            }
-            await router.close()
-        }
-    }
-
     @Test("Messages and queries are called by name, and each error names the actor")
     func send() async throws {
         let hosts = try LibraryHosts(in: directory.path)

@@ -16,8 +16,30 @@ struct HostCodecTests {
             configurationID: LogID(term: 0, index: 1), bootstrap: 9, byteCount: 3, checksum: 1)
     }
 
+    private final class Listener: HostListener {
+        let events = Locked<[String]>([])
+
+        func opened(_ connection: any HostChannel) {}
+        func received(_ messages: [HostMessage], isBulk: Bool) { events.withLock { $0.append("received") } }
+        func ended(_ reason: String, isBroken: Bool) { events.withLock { $0.append(reason) } }
+    }
+
+    @Test("A host of a release before 0.8.0 is refused at its first beat, with the step to take")
+    func earlierRelease() throws {
+        let (channel, listener) = (TLSHostChannel(session: nil), Listener())
+        channel.listener = listener
+        for number: UInt16 in [7, 6] {
+            var beat = HostBeat(address: "a:1", zone: nil)
+            beat.version = ClusterVersion(rawValue: number)
+            channel.received(HostCodec.encode([.beat(beat)], RequestCompressor()), isBulk: false)
+        }
+        let events = listener.events.withLock { $0 }
+        try #require(events.count == 2)
+        #expect(events[0] == "received" && events[1].contains("upgrade all members to 0.8.0 first"))
+    }
+
     /// One message of each kind.
-    static func samples(version: ClusterVersion = .newest) throws -> [HostMessage] {
+    static func samples() throws -> [HostMessage] {
         let founding = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:2")])
         let hello = Hello(
             cluster: "test/g", node: 1, incarnation: Incarnation(rawValue: 7), bootstrap: 3, configuration: .zero)
@@ -33,11 +55,9 @@ struct HostCodecTests {
         (report.generation, report.last, report.stopReason) = (6, LogID(term: 7, index: 8), "why")
         (report.isRecovering, report.isDamaged, report.wasDeleted) = (true, true, true)
         (report.stalled, report.progress, report.deletedNames) = ([2, 300], 7, ["a", "b"])
-        beat.version = version
-        if version != .standbys {
-            beat.roundTrips = [4: .microseconds(60_123)]
-            beat.memoryLevel = .short
-        }
+        beat.roundTrips = [4: .microseconds(60_123)]
+        beat.memoryLevel = .short
+        beat.versionsInUse = SupportedVersions(cluster: .lowest, application: 3)
         (beat.isRetired, beat.deletedCount) = (true, 3)
         var heartbeat = HeartbeatRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), round: 5, commit: 6, leaderCommit: 7)
@@ -89,26 +109,6 @@ struct HostCodecTests {
         #expect(try HostCodec.decode(HostCodec.encode(samples)).map { "\($0)" } == samples.map { "\($0)" })
     }
 
-    @Test(
-        "Questions, beats and answers have the bytes of release 0.5.0 in the first wire version, and are read from them"
-    )
-    func releasedBytes() throws {
-        let file = Repository.file("Tests/Data/Compatibility/Protos/host-messages.txt")
-        let lines = try String(contentsOf: file, encoding: .utf8).split(separator: "\n")
-        let samples = try Self.samples(version: .standbys).filter { message in
-            switch message {
-            case .ask, .beat, .answer: true
-            default: false
-            }
-        }
-        try #require(lines.count == samples.count)
-        for (line, sample) in zip(lines, samples) {
-            let bytes = ReleasedWire.batch.toReleased(HostCodec.encode([sample]))
-            #expect(bytes.map { String(format: "%02x", $0) }.joined() == line, "\(sample)")
-            #expect(try HostCodec.decode(ReleasedWire.batch.fromReleased(bytes)).map { "\($0)" } == ["\(sample)"])
-        }
-    }
-
     @Test("The largest batch of small messages fits into the reader's budget")
     func largeBatch() throws {
         let reply = AppendReply(term: 3, stream: StreamID(rawValue: 4), sequence: 2, outcome: .accepted(through: 1))
@@ -151,7 +151,6 @@ struct HostCodecTests {
             for _ in 0...random.next() % 3 {
                 damaged[Int(random.next() % UInt64(damaged.count))] = UInt8(random.next() % 256)
             }
-            _ = ReleasedWire.batch.fromReleased(damaged)
             return (try? HostCodec.decode(damaged)) == nil
         }
         #expect((1000..<5000).contains(refusedCount))

@@ -69,7 +69,7 @@ struct ProtobufUseTests {
         try #require(methods.count > 20)
         let known = checked.withLock { $0 }.union(["Empty", "InnerResponse"])
         // Only members of the first wire version call `Backup`.
-        for declared in methods where declared.method != HostMethods.backup {
+        for declared in methods {
             for message in [declared.request, declared.response] {
                 #expect(
                     known.contains { message.hasSuffix("." + $0) }, "check \(message) of \(declared.method.name) here")

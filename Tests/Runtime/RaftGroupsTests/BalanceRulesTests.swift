@@ -43,15 +43,6 @@ struct BalanceRulesTests {
         #expect(successor(of: 3, beats(thirdAt: 60), unwell: [1, 2]) == nil)
     }
 
-    @Test("Beside a host of 0.5.0, neither a distance nor a broken link makes a host give up its share")
-    func earlierRelease() {
-        var beats = beats(thirdAt: 60)
-        beats[1]?.roundTrips = [:]
-        #expect(successor(of: 3, beats) == nil)
-        beats[3]?.unreachable = [2]
-        #expect(successor(of: 3, beats) == nil)
-    }
-
     @Test("Each time that a link breaks again, it stays on probation for twice as long")
     func probation() {
         var (links, now) = (LinkHistory(), Instant.zero)

@@ -155,19 +155,16 @@ struct GroupLifeTests {
         #expect(lab.world.host(2).host?.status.moves == [:])
     }
 
-    @Test("A host keeps the old format while a member of one of its groups has not answered")
-    func silentMember() throws {
+    @Test("A new host remembers the others after a restart, also under a hold")
+    func heldHost() throws {
         let lab = try HostLab(starting: [])
         lab.world.template.raisesClusterVersion = false
         (lab.world.host(1).strangers, lab.world.host(2).strangers) = ([2, 3, 4, 5], [3, 4, 5])
         try lab.start(1, 2)
         try lab.create("a", on: 2, 1)
         try lab.kill(1, 2)
-        lab.world.template.raisesClusterVersion = true
         try lab.start(1)
-        #expect(lab.world.host(1).host?.context.memory.isDurable == false)
-        try lab.start(2)
-        #expect(lab.world.host(1).host?.context.memory.isDurable == true)
+        #expect(lab.world.host(1).host?.context.memory.hosts == [2])
     }
 
     @Test("A repair completes although its caller and all hosts end after the old voter is removed")

@@ -297,18 +297,18 @@ struct PlacementTests {
         #expect(replicas() == settled)
     }
 
-    @Test("New groups have the service's version from their first entry, and wait with a host that lacks it")
+    @Test("New groups begin with the version of the service that all hosts run, and rise with the last host")
     func firstVersion() throws {
+        lab.world.template.applicationVersion = 1
         try lab.start(3)
         lab.world.template.applicationVersion = 2
         try lab.start(1, 2)
         try awaitLeaders()
-        try lab.pass(seconds: 15)
-        #expect(places.allSatisfy { $0 == [1, 2] })
-        for name in names { #expect(try lab.node(name, on: 1).status.applicationVersion == 2) }
+        try wait { places.allSatisfy { $0 == [1, 2, 3] } }
+        for name in names { #expect(try lab.node(name, on: 1).status.applicationVersion == 1) }
         try lab.kill(3)
         try lab.start(3)
-        try wait { places.allSatisfy { $0 == [1, 2, 3] } }
+        try wait { names.allSatisfy { (try? lab.node($0, on: 1).status.applicationVersion) == 2 } }
     }
 
     @Test("An added host gets replicas although it lists only one that does not plan the moves")

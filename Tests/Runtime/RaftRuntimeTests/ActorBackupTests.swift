@@ -65,11 +65,10 @@ struct ActorBackupTests {
     private func address(_ id: NodeID) -> String { "\(ip):2500\(id)" }
 
     private func host<Value: Sendable>(
-        _ id: NodeID, isRestored: Bool = false, backsUp: Bool = false, wire: WireVersion = .newest,
+        _ id: NodeID, isRestored: Bool = false, backsUp: Bool = false,
         _ body: @escaping @Sendable (ActorHost<Relay>) async throws -> Value
     ) async throws -> Value {
         var options = HostOptions()
-        options.limits.wireVersion = wire
         if id == 2 || backsUp {
             options.backup = BackupSettings(directory: folder, interval: .seconds(1), maximumCount: 1000)
         }
@@ -119,12 +118,11 @@ struct ActorBackupTests {
     }
 
     @Test(
-        "After a restore of a backup that was made while actors sent messages, each message is applied exactly once",
-        arguments: [WireVersion.first, .newest])
-    func messagesUnderWay(wire: WireVersion) async throws {
+        "After a restore of a backup that was made while actors sent messages, each message is applied exactly once")
+    func messagesUnderWay() async throws {
         try #require(Set(Runner.ring.map { Relay.groupIndex(of: Runner.kind, "\($0)") }).count > 2)
         let name = try await host(1) { first in
-            try await host(2, wire: wire) { second in
+            try await host(2) { second in
                 for baton in Runner.ring {
                     try await first.actor(Runner.self, "\(baton)").send(Pass(baton: baton), timeout: patience)
                 }

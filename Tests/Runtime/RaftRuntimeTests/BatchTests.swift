@@ -76,6 +76,10 @@ private enum Tallies: ActorService {
 private typealias Group = ActorGroup<Tallies>
 
 /// Was a plain state machine before version 1.
+private struct PlainEcho: StateMachine, Codable {
+    func apply(_ command: Echo.Command, at id: LogID) -> [UInt8] { command.output }
+}
+
 private struct Echo: Application, Codable {
     struct Command: ReplicatedCommand, Codable { var output: [UInt8] }
     static let firstVersion: UInt32 = 1
@@ -83,12 +87,11 @@ private struct Echo: Application, Codable {
     mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) -> [UInt8] { command.output }
 }
 
-/// Connects like a client, counts the batches, and can lose their answers or refuse them like an older release.
+/// Connects like a client, counts the batches, and can lose their answers.
 private final class Spy: Connector {
     struct State {
         var batchCount = 0
         var losesAnswers = false
-        var isOlder = false
     }
     let state = Locked(State())
     private let tls: TLSContext
@@ -126,10 +129,7 @@ private final class Spy: Connector {
                 if isBatch { state.batchCount += 1 }
                 return state
             }
-            let unknown = RaftTransport.Method(id: 63, name: "Later", purpose: .client, roles: [.client])
-            base.direct?.call(
-                isBatch && now.isOlder ? unknown : method, request, timeout: timeout, endsInDoubt: endsInDoubt
-            ) {
+            base.direct?.call(method, request, timeout: timeout, endsInDoubt: endsInDoubt) {
                 let isLost = isBatch && now.losesAnswers && now.batchCount.isMultiple(of: 2)
                 completion(isLost ? .failure(RPCStatus(.unavailable, "the answer is lost")) : $0)
             }
@@ -185,7 +185,7 @@ struct BatchTests {
 
     private func bytes(_ message: Mark = Mark(), to id: String) throws -> [UInt8] {
         var bytes: [UInt8] = []
-        try DataForm.$allowsBytes.withValue(.always) { try Group.Command(message, to: id).encode(into: &bytes) }
+        try Group.Command(message, to: id).encode(into: &bytes)
         return bytes
     }
 
@@ -340,13 +340,13 @@ struct BatchTests {
         }
     }
 
-    @Test("A client's bytes enter the log only in a form that every member reads", arguments: [true, false])
+    @Test("A client's bytes enter the log as bytes, also under a hold", arguments: [true, false])
     func dataForm(raisesVersion: Bool) async throws {
         // As a list of numbers it takes twice its size, which is above the limit.
         let message = Mark(data: Data(repeating: 200, count: 8000))
         try await node(commandBytes: 10_000, raisesVersion: raisesVersion) {
             let response = try await send(batch([bytes(message, to: "a")], $0), connect())
-            #expect(ends(response) == [raisesVersion ? "done" : "tooLarge"])
+            #expect(ends(response) == ["done"])
         }
     }
 
@@ -355,6 +355,13 @@ struct BatchTests {
     func bareOutputs() async throws {
         var options = NodeOptions<Echo>()
         options.clients.allowCommands()
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: PlainEcho(), listen: address(1), tls: lab.files(1),
+            members: [1: address(1)], logger: lab.logger
+        ) { node in
+            let options = ProposalOptions(timeout: patience, forwarding: .toLeader(), waitsForLeader: true)
+            _ = try await node.propose(Echo.Command(output: []), options: options)
+        }
         func configure(_ settings: inout Configuration) {
             (settings.applicationVersion, settings.raisesClusterVersion) = (1, false)
         }
@@ -365,7 +372,7 @@ struct BatchTests {
             try await withClusterClient(Echo.self, endpoints: [address(1)], tls: lab.files(9)) { client in
                 let output: [UInt8] = [0xFE, 0x52, 0x41, 0xFE, 1, 0, 0, 7]
                 for version: UInt32 in [0, 1] {
-                    if version == 1 { try await node.raft.membership.raiseVersion() }
+                    if version == 1 { try await node.raft.membership.raiseProgramVersion(to: 1) }
                     let reply = try await client.propose(.init(output: output), timeout: patience)
                     #expect(reply == output && node.status.applicationVersion == version)
                 }
@@ -491,17 +498,6 @@ struct BatchTests {
         await client.close()
         for node in running { node.cancel() }
         for node in running { _ = await node.result }
-    }
-
-    @Test("A node without the methods for batches serves the same calls one by one")
-    func olderNode() async throws {
-        let spy = try Spy(lab.files(9))
-        spy.state.withLock { $0.isOlder = true }
-        try await node { _ in
-            let client = client(spy, nodeCount: 1)
-            try await Self.load(until: spy.batchCount > 1) { client.actor(Tally.self, $0) }
-            await client.close()
-        }
     }
 
     @Test("The programs on hosts call their own host and others in batches, while the leadership moves")

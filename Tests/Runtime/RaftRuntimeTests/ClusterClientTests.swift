@@ -327,16 +327,10 @@ struct ClusterClientTests {
                 try await eventually("all are held") { try await status()?.heldTimerCount == 3 }
                 let timers = try await admin.list(.init(isForEffects: false, limit: 2), timeout: timeout)
                 #expect(timers.count == 3 && timers.items.map(\.value) == [#""first""#, #""bad""#])
-                let refusal = await #expect(throws: RaftClientError.self) {
-                    try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout)
-                }
-                #expect(refusal?.message.contains("raft cluster version 4") == true)
-                try await node.raft.membership.raiseVersion(to: ClusterVersion(rawValue: 4))
                 try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout)
                 #expect(await code { try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout) } == .refused)
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
                 try await node.until { $0.fired == ["first", "last"] }
-                #expect(await code { try await admin.repair(.init(.resumeAllTimers), timeout: timeout) } == .refused)
                 try await eventually("one effect is done, and the other fails") {
                     guard let found = try await status() else { return false }
                     return found.effectCount == 1 && found.problems.last?.contains("no route") == true
@@ -347,8 +341,6 @@ struct ClusterClientTests {
                 try await eventually("nothing is left") {
                     try await status().map { $0.problems.isEmpty && $0.effectCount + $0.timerCount == 0 } == true
                 }
-                try await node.raft.membership.raiseVersion(to: .heldNames)
-                try await eventually("the version shows") { node.status.clusterVersion == .heldNames }
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
             }
         }

@@ -90,7 +90,7 @@ struct MessageBatchTests {
         ) { node in
             try await eventually("a leader", limit: Self.patience) { (try? await node.raft.barrier()) != nil }
             try await eventually("the version of actors", limit: Self.patience) {
-                node.status.clusterVersion == .ofActors
+                node.status.clusterVersion == .newest
             }
             var settings = ClusterClient<ActorGroup<Inboxes>>.Options()
             settings.timeout = Self.patience
@@ -225,7 +225,7 @@ struct MessageBatchTests {
             sender: 2, id: 1, kind: .command, onlyInTerm: nil, timeout: nil, caller: nil, payload: payload)
         let writes = ForwardedWrites<HostedApplication<ActorGroup<Inboxes>>>(node.raft.settings, traps: nil)
         do {
-            try writes.check(request, at: 0, from: .voter) { _ in }
+            try writes.check(request, at: 0, from: .voter)
             return nil
         } catch {
             return error

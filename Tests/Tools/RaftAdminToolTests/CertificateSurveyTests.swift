@@ -32,10 +32,9 @@ struct CertificateSurveyTests {
         #expect(!isShutOut(inUse: ["aa 01"], members: [2]))
     }
 
-    @Test("A silent member, or one before 0.6.0, counts if it may use a revoked certificate")
+    @Test("A silent member counts if it may use a revoked certificate")
     func unknown() {
         #expect(isShutOut(inUse: nil, expiry: 1) && !isShutOut(inUse: nil))
-        #expect(isShutOut(inUse: [], expiry: 100) && !isShutOut(inUse: [], expiry: 99) && !isShutOut(inUse: []))
     }
 
     @Test("The status says when no member with data is set to make backups")

@@ -71,7 +71,7 @@ struct ClusterStatusTests {
         #expect(status.notes == ["no leader", "node 2: h:2: refused"])
         #expect(
             status.json.text
-                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"snapshotProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null,"generation":null,"zone":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"snapshotProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null,"generation":null,"zone":null}],"differences":["node 1: a release before 0.5.0 checks only the revocations in its own --crl, makes backups also in a drill, and is not compared with the other members"],"repairs":[],"space":null,"permissions":null,"copies":null,"brokenLinks":[],"zoneRisks":[]}"#
+                == #"{"cluster":"dev","leader":null,"term":7,"mayFail":null,"differing":[],"nodes":[{"id":1,"address":"h:1","role":"candidate","term":7,"last":12,"commit":10,"applied":9,"snapshot":0,"reachable":true,"diskFull":false,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"snapshotProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null,"generation":null,"zone":null},{"id":2,"address":"h:2","role":null,"term":null,"last":null,"commit":null,"applied":null,"snapshot":null,"reachable":false,"diskFull":null,"certificateDaysLeft":null,"backupSecondsAgo":null,"backupProblem":null,"snapshotProblem":null,"noLeaderReason":null,"unavailableReason":null,"release":null,"generation":null,"zone":null}],"differences":[],"repairs":[],"space":null,"permissions":null,"copies":null,"brokenLinks":[],"zoneRisks":[]}"#
         )
     }
 
@@ -130,10 +130,11 @@ struct ClusterStatusTests {
     @Test("Members that run different programs are named with them")
     func releases() {
         var leader = node(1, "leader")
-        leader.release = "0.3.0 (build 0a)"
-        let status = ClusterStatus(
-            cluster: "dev", answers: [("h:1", .success(leader)), ("h:2", .success(node(2, "follower")))])
-        #expect(status.notes == ["the programs differ: 0.2.0 or 0.1.0 on node 2; 0.3.0 (build 0a) on node 1"])
+        leader.release = "0.9.0 (build 0a)"
+        var follower = node(2, "follower")
+        follower.release = "0.8.0 (build 0b)"
+        let status = ClusterStatus(cluster: "dev", answers: [("h:1", .success(leader)), ("h:2", .success(follower))])
+        #expect(status.notes == ["the programs differ: 0.8.0 (build 0b) on node 2; 0.9.0 (build 0a) on node 1"])
     }
 
     @Test("A node's reason for having no leader is shown below the table and to programs")
@@ -221,7 +222,7 @@ struct ClusterStatusTests {
             }
             return versions
         }
-        for running: [UInt32?] in [[2, 2, 1], [3, 3, 3], [2, 2, nil]] {
+        for running: [UInt32?] in [[2, 2, 1], [3, 3, 3]] {
             #expect(versions(running: running).refusal(ofRaisingTo: 2)?.code == .refused)
         }
         #expect(versions(running: [2, 2]).refusal(ofRaisingTo: 2)?.code == .unavailable)
@@ -235,26 +236,25 @@ struct ClusterStatusTests {
     @Test("The version of the cluster is that of the most recent answer, beside what each member can read")
     func versions() {
         var (ahead, behind) = (node(1, "leader"), node(3, "follower", commit: 7))
-        ahead.policy.version = .places
-        ahead.supportedVersion = .places
-        behind.supportedVersion = .first
+        ahead.policy.version = .lowest
+        ahead.supportedVersion = .newest
+        behind.supportedVersion = .lowest
         ahead.policy.applicationVersion = 3
         let view = ClusterVersionView(
             ClusterStatus(
                 cluster: "dev", answers: [("h:3", .success(behind)), ("h:2", dead), ("h:1", .success(ahead))]))
         #expect(
             view.text == """
-                cluster version 2
-                version 3 of the server's commands
-                node 1 can read version 2
+                cluster version 7
+                node 1 can read version 8
                 node 2 did not answer
-                node 3 can read version 1
+                node 3 can read version 7
 
                 """)
         #expect(
             view.json.text
-                == #"{"version":2,"commandVersion":3,"members":"#
-                + #"[{"id":1,"version":2},{"id":2,"version":null},{"id":3,"version":1}],"heldBy":[]}"#)
+                == #"{"version":7,"commandVersion":3,"members":"#
+                + #"[{"id":1,"version":8},{"id":2,"version":null},{"id":3,"version":7}],"heldBy":[]}"#)
     }
 
     @Test("Members that were not asked are found through the answers, once each")

@@ -64,6 +64,6 @@ struct HostZoneTests {
 
                 """))
         let list = table.text(limit: 1, color: false)
-        #expect(list.hasPrefix("HOST  ADDRESS  GROUPS  LEADS  STATE\n") && list.contains("\nzone a: hosts 1, 2\n"))
+        #expect(list.hasPrefix("HOST  ADDRESS  ZONE  GROUPS  LEADS  STATE\n"))
     }
 }

@@ -20,6 +20,15 @@ struct EntryViewTests {
         return bytes
     }
 
+    @Test("A quota is shown as one")
+    func quota() {
+        let views = Self.views {
+            $0.append(.command, Self.encoded(KeyValueCommand(.setQuota(MemberQuota(member: 2, byteCount: 4096)))))
+        }
+        #expect(views.map(\.text) == ["set the quota of node 2 to 4096 bytes"])
+        #expect(views.allSatisfy { $0.json.text.contains(#""operation":"quota","member":2,"bytes":4096"#) })
+    }
+
     @Test("Each kind of entry is described in words and as JSON")
     func kinds() throws {
         let members = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])

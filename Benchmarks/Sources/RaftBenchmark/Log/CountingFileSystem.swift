@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftStorage
 
 /// The real file system, with a count of all syncs of log segments.
-final class CountingFileSystem: FileSystem, @unchecked Sendable {
+final class CountingFileSystem: StorageFileSystem, @unchecked Sendable {
     // @unchecked: the only state is the count, which a lock protects.
     private let files = POSIXFileSystem()
     private let count = Counter()
@@ -11,7 +11,7 @@ final class CountingFileSystem: FileSystem, @unchecked Sendable {
     var processID: Int { files.processID }
 
     func kind(of path: String) throws(RaftError) -> FileKind? { try files.kind(of: path) }
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         CountingFile(try files.open(path, mode), path.hasSuffix(".segment") ? count : Counter())
     }
     func rename(_ path: String, to newPath: String) throws(RaftError) { try files.rename(path, to: newPath) }
@@ -21,10 +21,10 @@ final class CountingFileSystem: FileSystem, @unchecked Sendable {
     func syncDirectory(_ path: String) throws(RaftError) { try files.syncDirectory(path) }
 }
 
-private final class CountingFile: FileHandle {
-    private let file: any FileHandle
+private final class CountingFile: StorageFile {
+    private let file: any StorageFile
     private let count: Counter
-    init(_ file: any FileHandle, _ count: Counter) {
+    init(_ file: any StorageFile, _ count: Counter) {
         self.file = file
         self.count = count
     }

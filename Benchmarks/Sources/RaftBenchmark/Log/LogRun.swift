@@ -98,7 +98,7 @@ private final class NewLog {
     private let preparation = ThreadLoop(name: "segments")
     private var next: LogIndex
 
-    init(_ path: String, _ files: some FileSystem, mode: DataDirectory.Mode = .create) throws {
+    init(_ path: String, _ files: some StorageFileSystem, mode: DataDirectory.Mode = .create) throws {
         var random = SystemRandomNumberGenerator()
         directory = try DataDirectory.open(
             path, cluster: "benchmark", node: 1, mode: mode, fileSystem: files, using: &random)

@@ -9,7 +9,7 @@ extension ClusterConfiguration {
     /// Adds leadership preferences and automatic promotion. Written only if a member has one of these: a program that
     /// does not know this version refuses the entry, but can read all others.
     private static let preferringVersion: UInt8 = 4
-    /// Adds zones and the policy. Written from cluster version 2 on (``ClusterVersion/places``).
+    /// Adds zones and the policy.
     static let placedVersion: UInt8 = 5
 
     /// The oldest format that can hold this configuration.

@@ -60,7 +60,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         /// In how many zones an entry must be on disk, by a majority of the voters besides, before it counts as
         /// committed. 1 is the plain rule of Raft.
         public var durableZones: Int
-        /// What the members may write. At least ``ClusterVersion/places`` if the configuration says anything about places.
+        /// What the members may write.
         public var version: ClusterVersion
         /// The newest version of the program's commands that every member can apply; see
         /// ``Configuration/applicationVersion``.
@@ -144,7 +144,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     /// this one after it was bootstrapped again.
     ///
     /// The first configuration that binds a member to its incarnation sets it, and all later ones keep it. Nil until
-    /// then, and as long as no leader runs a release that supports it.
+    /// then.
     public var historyID: UInt64? { contents.historyID }
     /// What holds for the cluster as a whole.
     public var policy: Policy { contents.policy }
@@ -227,11 +227,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
                 what: "cluster version \(policy.version)")
         }
         var policy = policy
-        if policy != Policy() || sorted.contains(where: { $0.zone != nil || $0.isWitness }) {
-            policy.version = max(policy.version, .places)
-        }
-        if policy.hasStandbySettings || sorted.contains(where: \.isStandby) {
-            policy.version = max(policy.version, .standbys)
+        policy.version = policy.storedVersion(with: sorted)
+        if policy.hasStandbySettings {
             guard (.seconds(1)...(.seconds(30 * 86_400))).contains(policy.standbyDelay) else {
                 throw refuse("it must be 1 second to 30 days", what: "standby delay of \(policy.standbyDelay)")
             }
@@ -407,14 +404,12 @@ extension ClusterConfiguration.Policy {
     /// The versions alone: what a cluster must keep that continues with the state of this one.
     var versions: Self { Self(version: version, applicationVersion: applicationVersion) }
 
-    package var hasStandbySettings: Bool { areStandbysPaused || standbyDelay != Self().standbyDelay }
-
-    /// Whether it is the same as `other`, except for the version of the cluster.
-    func isSameExceptForVersion(as other: Self) -> Bool {
-        var copy = self
-        copy.version = other.version
-        return copy == other
+    mutating func raise(to versions: SupportedVersions) {
+        version = max(version, versions.cluster)
+        applicationVersion = max(applicationVersion, versions.application)
     }
+
+    package var hasStandbySettings: Bool { areStandbysPaused || standbyDelay != Self().standbyDelay }
 }
 
 extension ClusterConfiguration.Policy: CustomStringConvertible {

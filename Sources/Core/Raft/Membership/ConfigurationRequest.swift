@@ -9,8 +9,10 @@ package enum ConfigurationRequest: Hashable, Sendable {
     case preferredZone(String?)
     /// Sets in how many zones an entry must be on disk before it counts as committed.
     case durableZones(Int)
-    /// Raises the version of the cluster, and that of the program's commands. The leader fills in the second one.
-    case version(ClusterVersion, application: UInt32? = nil)
+    /// Raises the version of the cluster, unless it is that high already.
+    case version(ClusterVersion)
+    /// The same for the version of the program.
+    case programVersion(UInt32)
     case standby(StandbyRequest)
 
     /// The change, if it is one of members.
@@ -18,7 +20,7 @@ package enum ConfigurationRequest: Hashable, Sendable {
         switch self {
         case .membership(let request): request
         case .add(let id, let address, let isPromoted, _, _): .add(id, address: address, promotedWhenReady: isPromoted)
-        case .zone, .preferredZone, .durableZones, .version, .standby: nil
+        case .zone, .preferredZone, .durableZones, .version, .programVersion, .standby: nil
         }
     }
 

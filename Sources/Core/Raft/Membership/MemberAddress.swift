@@ -50,17 +50,3 @@ extension ConfigurationRequest {
         return nil
     }
 }
-
-extension ClusterConfiguration {
-    package var hasPeerAddresses: Bool { members.contains { MemberAddress($0.address).peer != nil } }
-
-    /// Raises the version for the first address with a part for members, which earlier releases cannot call.
-    func versionedForAddresses(after old: ClusterConfiguration, _ settings: Configuration) -> ClusterConfiguration {
-        guard settings.environment.needsPorts, settings.environment.share == nil, hasPeerAddresses,
-            !old.hasPeerAddresses,
-            case .next(let raised) = MembershipChange.outcome(
-                of: .version(.peerAddresses, application: nil), in: self, unfitness: { _ in nil })
-        else { return self }
-        return raised
-    }
-}

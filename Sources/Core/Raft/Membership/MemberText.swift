@@ -75,7 +75,7 @@ extension ConfigurationRequest {
         case .membership(.add(_, let given, _)), .membership(.changeAddress(_, let given)): address = given
         case .add(_, let given, _, let name, _): (address, zone) = (given, name)
         case .zone(_, let name): zone = name
-        case .membership, .preferredZone, .durableZones, .version, .standby: break
+        case .membership, .preferredZone, .durableZones, .version, .programVersion, .standby: break
         }
         let fault =
             address.flatMap {

@@ -62,7 +62,7 @@ enum MembershipChange {
             if let zone, !configuration.members.contains(where: { $0.zone == zone }) {
                 let known =
                     configuration.zones.isEmpty
-                    ? "no zones are recorded yet, which needs cluster version 2"
+                    ? "no zones are recorded; name them with `raft member zone`"
                     : "the zones are \(configuration.zones.joined(separator: ", "))"
                 return .refused(RaftError(.invalidConfiguration, "no member is in zone \(zone); \(known)"))
             }
@@ -79,17 +79,16 @@ enum MembershipChange {
             }
         case .standby(.delay(let delay)): policy.standbyDelay = delay
         case .standby(.pause(let isOn)): policy.areStandbysPaused = isOn
-        case .version(let version, let application):
-            guard version >= policy.version, version <= .newest else {
+        case .version(let version):
+            guard version <= .newest else {
                 return .refused(
                     RaftError(
                         .invalidConfiguration,
-                        "the cluster has version \(policy.version), which only grows, and this leader supports at most \(ClusterVersion.newest)"
+                        "this leader supports at most cluster version \(ClusterVersion.newest); upgrade all members first"
                     ))
             }
-            policy.version = version
-            // The first version has no place for it.
-            if version >= .places { policy.applicationVersion = max(policy.applicationVersion, application ?? 0) }
+            policy.version = max(policy.version, version)
+        case .programVersion(let version): policy.applicationVersion = max(policy.applicationVersion, version)
         }
         return policy == configuration.policy
             ? .unchanged : made(configuration.voterSets, configuration, policy: policy)
@@ -194,6 +193,15 @@ enum MembershipChange {
         in configuration: ClusterConfiguration
     ) -> ClusterConfiguration? {
         next(made(configuration.voterSets, configuration, members: members, policy: policy))
+    }
+
+    /// Returns the same configuration, joint or not, with at least these versions; nil if it has them already.
+    static func raising(to versions: SupportedVersions, in configuration: ClusterConfiguration) -> ClusterConfiguration?
+    {
+        var policy = configuration.policy
+        policy.raise(to: versions)
+        guard policy != configuration.policy else { return nil }
+        return next(made(configuration.voterSets, configuration, leaving: configuration.leaving, policy: policy))
     }
 
     /// Returns the same configuration with copies in fewer zones, or nil if the count is invalid or not lower.

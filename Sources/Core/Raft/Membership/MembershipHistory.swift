@@ -44,8 +44,8 @@ struct MembershipHistory: Sendable {
     ///
     /// This is not the window of the configuration in force. The newest configuration may never be committed, and later
     /// leaders would then use the one before it. A configuration is appended only when the previous one is committed,
-    /// to revert it, or once to commit without a lost zone. So of any four consecutive ones the first is committed, and
-    /// no lease depends on those before it.
+    /// to revert it, once to commit without a lost zone, or once to reach the lowest versions. So of any five consecutive
+    /// ones the first is committed, and no lease depends on those before it.
     private(set) var leaseWindow: Duration?
 
     private mutating func summarize() {
@@ -53,7 +53,7 @@ struct MembershipHistory: Sendable {
         current = entries.last?.configuration
         currentID = entries.last?.id ?? .zero
         timing = current?.policy.timing
-        leaseWindow = entries.suffix(4).compactMap(\.configuration.leaseWindow).max()
+        leaseWindow = entries.suffix(5).compactMap(\.configuration.leaseWindow).max()
         (history, isComplete) = (nil, false)
         guard let current, let id = current.historyID else { return }
         history = entries.first { $0.configuration.historyID == id }.map { (id, $0.id.index) }

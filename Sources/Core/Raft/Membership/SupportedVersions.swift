@@ -5,11 +5,15 @@ public struct SupportedVersions: Hashable, Sendable {
     /// The newest version of the program's commands that the node can apply; see ``Configuration/applicationVersion``.
     public var application: UInt32
 
-    /// The default is what the first release supports.
-    public init(cluster: ClusterVersion = .first, application: UInt32 = 0) {
+    /// The default is what every member supports.
+    public init(cluster: ClusterVersion = .lowest, application: UInt32 = 0) {
         self.cluster = cluster
         self.application = application
     }
+
+    /// Why a node or host that cannot read ``ClusterVersion/lowest`` is refused. Completes a sentence that begins with it.
+    package static let refusalOfEarlierRelease =
+        "runs a release of swift-raft before 0.8.0, which cannot work with this one; upgrade all members to 0.8.0 first, or stop all and upgrade them together"
 }
 
 extension ClusterConfiguration {

@@ -37,8 +37,7 @@ public struct Configuration: Sendable {
     /// `RAFT_HOLD_CLUSTER_VERSION=1` makes the default false.
     ///
     /// Set it to false on all members before an upgrade that you may want to roll back: see
-    /// `docs/operations/upgrade.md`. ``RaftNode/Membership/raiseVersion(to:ifUnchangedSince:timeout:)`` raises the
-    /// versions by hand.
+    /// `docs/operations/upgrade.md`. A new cluster begins with the newest versions all the same.
     public var raisesClusterVersion = true
     /// The newest version of your commands that this program can apply. Increase it with each release that adds a
     /// command, or a field to one. Such a command declares its version (``ReplicatedCommand/requiredVersion``), and is

@@ -43,6 +43,9 @@ package final class HostConditions: @unchecked Sendable {
     /// The hosts that each other host cannot call, as of its last beat.
     package var unreachableHosts: [NodeID: [NodeID]] = [:]
 
+    /// The highest versions that the groups of this host have; nil without groups.
+    package fileprivate(set) var versionsInUse: SupportedVersions?
+
     package init() {}
 }
 
@@ -85,6 +88,8 @@ package final class HostShare: @unchecked Sendable {
     private let conditions: HostConditions
     private var tailBytes = 0
     private var uncommittedBytes = 0
+    /// The ``MembershipHistory/changeCount`` whose versions the host knows.
+    private var notedChangeCount = 0
     /// As of the last step. Log and transport must report on the node's loop, and never during a step.
     var unawaited = Unawaited()
 
@@ -103,8 +108,11 @@ package final class HostShare: @unchecked Sendable {
         self.noticeDelay = noticeDelay
     }
 
-    /// A host that may be unable to read this version. Hosts outside a group read its configuration too: in answers, in backups
-    /// and after a move.
+    /// What all other hosts are known to read. Hosts outside a group read its configuration too: in answers, in backups and
+    /// after a move.
+    var clusterVersion: ClusterVersion { conditions.versions.values.min() ?? .newest }
+
+    /// A host that may be unable to read this version.
     func host(below version: ClusterVersion) -> NodeID? { conditions.versions.filter { $0.value < version }.keys.min() }
 
     /// A group of actors must not rise above this version, because its messages and replies reach all hosts.
@@ -129,11 +137,20 @@ package final class HostShare: @unchecked Sendable {
     /// Counts what a node holds after a step, and tells it what it may hold.
     func settle(_ state: inout NodeState, as role: NodeRole, uncommitted: Int) {
         state.timeoutPercentage = conditions.timeoutPercentage
+        if notedChangeCount != state.membership.changeCount { noteVersions(state) }
         if candidacy != nil || state.awaitedTurn != nil || role == .candidate { noteCandidacy(state, role) }
         state.allowedUncommittedBytes = budget.uncommitted.change(&uncommittedBytes, to: uncommitted)
         let allowed = budget.tails.change(&tailBytes, to: state.log.footprint)
         state.shrinkTail(to: state.isResting ? 0 : allowed)
         _ = budget.tails.change(&tailBytes, to: state.log.footprint)
+    }
+
+    private func noteVersions(_ state: borrowing NodeState) {
+        notedChangeCount = state.membership.changeCount
+        guard let policy = state.membership.current?.policy else { return }
+        let known = conditions.versionsInUse ?? SupportedVersions()
+        conditions.versionsInUse = SupportedVersions(
+            cluster: max(known.cluster, policy.version), application: max(known.application, policy.applicationVersion))
     }
 
     private func noteCandidacy(_ state: borrowing NodeState, _ role: NodeRole) {

@@ -14,8 +14,6 @@ package struct NodeEnvironment: Sendable {
     package var share: HostShare?
     /// Whether that host belongs to a drill. The generation of a group does not tell.
     package var isOnHostOfDrill = false
-    /// Returns the members that ran a release before 0.5.0 when they last answered. A hello does not tell 0.4.0 from 0.5.0.
-    package var olderMembers: (@Sendable () -> Set<NodeID>)?
     /// Nil unless the process reports the calls that a program makes on this node.
     package var callCounters: (writes: CallCounter, reads: CallCounter)?
 
@@ -51,18 +49,13 @@ package struct NodeEnvironment: Sendable {
     /// Whether ``CommitWaiters`` hears of everyone who waits for an entry. That is not so for a program's own state machine,
     /// which may act on each command that it applies.
     package var knowsAllWaiters = false
-    /// Set by the node if its commands or its state are `Encodable`.
-    var dataForm: DataForm?
-    /// Set by the node if its state machine has sessions, and its outputs are no ``ReplicatedOutput``.
-    var plainOutputs: PlainOutputDemand?
+    /// What every member supports, so that a leader establishes it without asking. The key-value server adds the version of
+    /// its commands. A simulation lowers it to play 0.8.0, whose clusters can run below it.
+    package var lowestVersions = SupportedVersions()
     /// Set by the node if its state machine applies the members.
     var appliedMembers: AppliedMembers?
-    /// A leader raises the cluster to it as soon as all can read it, unless the version is held.
-    package var wantedVersion: ClusterVersion?
     /// The `MessageReaders` of a process with actors. Members may differ in them, so no entry may depend on them.
     package var messageReaders: (any AnyObject & Sendable)?
-    /// Whether the state machine encodes `Codable` values, although neither it nor its commands are `Codable`.
-    package var codesValues = false
     /// Set for applications and witnesses.
     package var clocks: ClockExchange?
     /// A ``ForwardCheck`` for the commands of the node's state machine.
@@ -76,7 +69,7 @@ package struct NodeEnvironment: Sendable {
 
     // MARK: Simulations
 
-    /// The newest cluster version that this node reads and writes. A simulation lowers it to play an older release.
+    /// The newest cluster version that this node reads and writes. A simulation lowers it to play the last release.
     package var supportedVersion = ClusterVersion.newest
     /// Tests of single steps turn ``LinkWatch`` off.
     var watchesLinks = true

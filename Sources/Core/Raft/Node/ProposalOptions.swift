@@ -29,7 +29,6 @@ public struct ProposalOptions: Sendable {
     /// tracer knows.
     public var trace: TraceContext?
 
-    @_disfavoredOverload  // `ProposalOptions.init` alone names the other one in released programs.
     public init(timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil) {
         self.init(timeout: timeout, term: term, session: session, forwarding: .never)
         isForwardingChosen = false

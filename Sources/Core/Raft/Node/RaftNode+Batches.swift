@@ -54,7 +54,6 @@ extension RaftNode {
     }
 
     private func check(_ command: EncodedCommand) throws(RaftError) {
-        if let feature = command.requiredFeature { try handle.admit(feature) }
         try check(payloadBytes: command.payloadBytes)
         guard let traps, traps.isHolding else { return }
         // What hangs is the code that admits a client's command, which has run by now.

@@ -47,7 +47,7 @@ extension RaftNode {
         /// Adds a node as a learner, and records in the same entry where it runs and whether it is a witness.
         ///
         /// Without that, the leader records what the node says about itself, in a later entry. Until then the node counts
-        /// for no zone. Both need ``ClusterVersion/places``.
+        /// for no zone.
         ///
         /// - Throws: The same errors as ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
         public func add(
@@ -158,22 +158,29 @@ extension RaftNode {
             try await perform(.redirect(to: voters), timeout: timeout)
         }
 
-        /// Raises the version of the cluster (``ClusterVersion``), and that of the program's commands to what every member can
-        /// apply (``Configuration/applicationVersion``). From then on no older release can be started on the data.
+        /// Raises the version of the cluster, unless it is that high already. From then on, a release of swift-raft that cannot
+        /// read it does not start on the data.
         ///
-        /// The leader does this by itself when something needs it, unless ``Configuration/raisesClusterVersion`` is false.
+        /// The leader does this by itself, unless ``Configuration/raisesClusterVersion`` is false.
         ///
         /// - Throws: ``RaftError/Code/invalidConfiguration`` if a member cannot read this version or does not answer, or the
         ///   same errors as ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
-        public func raiseVersion(
+        public func raiseClusterVersion(
             to version: ClusterVersion = .newest, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
         ) async throws(RaftError) {
             try await complete(.version(version), false, false, seen, timeout)
         }
 
+        /// Like ``raiseClusterVersion(to:ifUnchangedSince:timeout:)``, for the version of your program
+        /// (``Configuration/applicationVersion``). Its migrations run, and its earlier releases no longer start.
+        public func raiseProgramVersion(
+            to version: UInt32, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
+        ) async throws(RaftError) {
+            try await complete(.programVersion(version), false, false, seen, timeout)
+        }
+
         /// Sets the zone of a member: its data center, rack or cloud zone. With nil, the member returns to its
-        /// ``Configuration/zone``, if it has one. ``ClusterConfiguration/zone(of:)`` reads it back. Needs
-        /// ``ClusterVersion/places``, like the next two calls.
+        /// ``Configuration/zone``, if it has one. ``ClusterConfiguration/zone(of:)`` reads it back.
         ///
         /// With `forced`, the change is made even if too few zones would answer for the copies of each write. Writes then
         /// wait for them.
@@ -214,7 +221,7 @@ extension RaftNode {
         }
 
         /// Sets whether a learner is a standby: it replaces a voter of its zone that has been silent for
-        /// ``ClusterConfiguration/Policy/standbyDelay``. Needs ``ClusterVersion/standbys``, like the next two calls.
+        /// ``ClusterConfiguration/Policy/standbyDelay``.
         ///
         /// - Throws: ``RaftError/Code/notALearner``, ``RaftError/Code/unknownNode``, or the same errors as
         ///   ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.

@@ -52,7 +52,7 @@ extension RaftNode {
     /// ``RaftError/Code/invalidConfiguration``.
     @inlinable
     public func propose(
-        all commands: [Machine.Command], options: ProposalOptions
+        all commands: [Machine.Command], options: ProposalOptions = ProposalOptions()
     ) async -> [Result<Machine.Output, RaftError>] {
         // Inlinable, because here each use of the type of the results would look it up at run time.
         var results: [Result<Machine.Output, RaftError>] = []
@@ -160,37 +160,23 @@ extension RaftNode {
     /// Checks and encodes a command.
     func encode(_ command: Machine.Command, _ options: ProposalOptions) throws(RaftError) -> [UInt8] {
         try check(options, requiredVersion: command.requiredVersion)
-        if let feature = command.requiredFeature { try handle.admit(feature) }
         var payload: [UInt8] = []
         options.session?.encode(into: &payload)
         return try encode(command, after: consume payload)
     }
 
+    /// Throws if the command is too large, or cannot be decoded again.
     @inline(__always)
     func encode(_ command: Machine.Command, after header: consuming [UInt8]) throws(RaftError) -> [UInt8] {
         var payload = consume header
-        guard commandForm != nil else {
-            try append(command, to: &payload)
-            return payload
-        }
-        var refusal: RaftError?
-        codingCommands {
-            do throws(RaftError) { try append(command, to: &payload) } catch { refusal = error }
-        }
-        if let refusal { throw refusal }
-        return payload
-    }
-
-    /// Throws if the command is too large, or cannot be decoded again.
-    @inline(__always)
-    private func append(_ command: Machine.Command, to payload: inout [UInt8]) throws(RaftError) {
         let front = payload.count
         command.encode(into: &payload)
         try check(payloadBytes: payload.count)
-        guard !command.isCertainlyDecodable else { return }
+        guard !command.isCertainlyDecodable else { return payload }
         do { _ = try Machine.Command(decoding: payload[front...]) } catch {
             throw RaftError(undecodable: Machine.Command.self, error, byteCount: payload.count)
         }
+        return payload
     }
 
     @inline(__always)
@@ -217,13 +203,6 @@ extension RaftNode {
         }
     }
 
-    /// Runs code that encodes or decodes commands, in the form that every member can read.
-    @inline(never)
-    package func codingCommands(_ body: () -> Void) {
-        guard let commandForm else { return body() }
-        DataForm.$allowsBytes.withValue(commandForm, operation: body)
-    }
-
     /// The trace that a command belongs to, if it is sampled.
     @inline(__always)
     func trace(_ options: ProposalOptions) -> TracedCall? { hasTracer ? sampledTrace(options) : nil }
@@ -232,15 +211,6 @@ extension RaftNode {
     private func sampledTrace(_ options: ProposalOptions) -> TracedCall? {
         guard let span = options.trace ?? settings.tracer?.currentSpan, span.isSampled else { return nil }
         return TracedCall(span, since: loop.now)
-    }
-}
-
-extension NodeHandle {
-    func versionOfReaders(_ raisesVersion: Bool) -> ClusterVersion {
-        withStatus { status in
-            // A sole member is the only reader, and raises the version before it adds another one.
-            raisesVersion && status.configuration?.members.map(\.id) == [status.id] ? .newest : status.clusterVersion
-        }
     }
 }
 

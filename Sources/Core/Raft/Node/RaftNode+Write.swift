@@ -137,7 +137,7 @@ extension RaftNode {
         guard let id = entry.id else {
             throw RaftError(
                 .replyDropped,
-                "the command was applied, but the leader has not named its entry; its release is older than 0.8.0, or the transport drops that field",
+                "the command was applied, but the leader has not named its entry; the transport drops that field",
                 outcome: .unknown)
         }
         return (output, id)

@@ -75,7 +75,8 @@ extension RaftNode {
     package func refusal(ofVersion version: UInt32) -> RaftError? {
         handle.withStatus { status in
             guard status.applicationVersion < version else { return nil }
-            guard (status.configuration?.policy.applicationVersion ?? 0) < version else {
+            // Before its first commit, a cluster has yet to record its versions.
+            guard status.commitIndex > 0, (status.configuration?.policy.applicationVersion ?? 0) < version else {
                 return RaftError(
                     .notLeader,
                     "node \(status.id) does not know yet whether configuration \(status.configurationID) is committed; try again soon",
@@ -84,7 +85,7 @@ extension RaftNode {
             let advice =
                 settings.raisesClusterVersion
                 ? "update all members first (applicationVersion). If they are updated, the leader holds the version, or a member does not answer"
-                : "node \(status.id) holds that version (--hold-cluster-version, raisesClusterVersion). When all members are updated, raise it: raft program version \(version), or raiseVersion()"
+                : "node \(status.id) holds that version (--hold-cluster-version, raisesClusterVersion). When all members are updated, raise it: raft program version \(version), or raiseProgramVersion(to:)"
             return RaftError(
                 .unsupportedByMembers,
                 "the command needs version \(version) of the program on every member, and the cluster uses version \(status.applicationVersion); \(advice)"

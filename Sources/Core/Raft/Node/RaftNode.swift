@@ -28,8 +28,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let groupCallType = TypedGroup<Machine.Output>.Call.self
     private let ownGroupLimits: CommandGroup.Limits
     private let forwardedGroupLimits: CommandGroup.Limits
-    /// The forms in which commands may be encoded; nil unless they are `Codable`.
-    let commandForm: DataForm.Permission?
     let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
     /// Nil if the outputs cannot be encoded.
     let outputCodec = OutputCodec<Machine.Output>.found
@@ -75,12 +73,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ) throws(RaftError) {
         var configuration = configuration
         if Machine.self is WitnessMachine.Type { configuration.environment.isWitness = true }
-        let types: [Any.Type] = [Machine.self, Machine.Command.self]
         configuration.environment.replayCheck?.noteProgram(Machine.self, version: configuration.applicationVersion)
-        configuration.environment.dataForm =
-            configuration.environment.codesValues || types.contains { $0 is any Encodable.Type } ? DataForm() : nil
-        configuration.environment.plainOutputs =
-            replicatedOutputType == nil && Machine.sessions != .none ? PlainOutputDemand() : nil
         configuration.environment.appliedMembers = AppliedMembers(of: Machine.self)
         try configuration.environment.appliedMembers?.validate(applicationVersion: configuration.applicationVersion)
         try configuration.validate()
@@ -121,9 +114,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             refusesForwarded: refusesForwarded, logger: nodeLogger)
         supervisor = Supervisor(settings: configuration, loops: loops, stores: stores, parts: parts, logger: nodeLogger)
         handle = supervisor.handle
-        commandForm = configuration.environment.dataForm?.permission {
-            [handle, raises = configuration.raisesClusterVersion] in handle.versionOfReaders(raises)
-        }
         writes = Locked(WriteSchedule(queue: WriteQueue(configuration, seed: ~seed)))
         reads = ReadRouter(configuration, handle: handle, applier: applier, loop: loops.loop)
         failWritesAtEnd()

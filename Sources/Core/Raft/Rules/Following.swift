@@ -28,16 +28,16 @@ enum Following {
     static func append(
         _ request: AppendRequest, _ path: any ReplyPath, _ state: inout NodeState, _ effects: inout Effects
     ) -> Transition {
-        guard follow(request.leader, through: request.carrier, &state, &effects) else { return .stay }
-        if !request.passOn.isEmpty { state.settings.reached(.entriesPassedOn) }
-        for receiver in request.passOn {
+        guard follow(request.leader, through: request.relay, &state, &effects) else { return .stay }
+        if !request.relayTargets.isEmpty { state.settings.reached(.entriesPassedOn) }
+        for receiver in request.relayTargets {
             var copy = request
             (copy.stream, copy.sequence) = (receiver.stream, receiver.sequence)
-            (copy.passOn, copy.carrier) = ([], state.me)
+            (copy.relayTargets, copy.relay) = ([], state.me)
             effects.add(.relay(copy, to: receiver.node))
         }
         // The leader does not hear what a relay hears.
-        let path = request.carrier == nil ? path : state.pathToLeader(request.stream) ?? path
+        let path = request.relay == nil ? path : state.pathToLeader(request.stream) ?? path
         let waivesNotice = state.mayWaiveNotice(of: request, path)
         func reply(_ outcome: AppendReply.Outcome, in term: Term) -> AddressedReply {
             var reply = AppendReply(term: term, stream: request.stream, sequence: request.sequence, outcome: outcome)
@@ -103,7 +103,7 @@ enum Following {
     static func snapshot(
         _ request: SnapshotRequest, _ path: any ReplyPath, _ state: inout NodeState, _ effects: inout Effects
     ) -> Transition {
-        guard follow(request.leader, through: request.carrier, &state, &effects) else { return .stay }
+        guard follow(request.leader, through: request.relay, &state, &effects) else { return .stay }
         let manifest = request.manifest
         let (offset, end) = (request.offset, request.end)
         guard manifest.last.term <= request.term, manifest.configurationID.index <= manifest.last.index,
@@ -121,7 +121,7 @@ enum Following {
                 effects.add(.endReceipt(manifest.id))
             }
             answerPosition(
-                manifest.id, request.stream, path, isRelayed: request.carrier != nil, &state, &effects)
+                manifest.id, request.stream, path, isRelayed: request.relay != nil, &state, &effects)
             return .stay
         }
         guard state.snapshots.isEnabled else {
@@ -278,16 +278,14 @@ enum Following {
         relaySnapshot(request, &state, &effects)
         state.freshness.heard(request.freshMark, index: request.freshIndex)
         state.compareState(&effects)
-        let isTrapped = state.room.trap != nil
-        let isFull = state.room.ofDisk != nil || (isTrapped && state.reportsTrapsAsFull)
         var reply = HeartbeatReply(
             term: state.currentTerm, stream: request.stream, round: request.round, isRejected: false,
-            mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: isFull,
+            mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: state.room.ofDisk != nil,
             digest: state.digests.newest,
             zone: state.unrecordedZone,
-            takesPassedOn: path.isReusable)
+            acceptsRelayed: path.isReusable)
         reply.isWitness = state.settings.environment.isWitness
-        reply.isTrapped = isTrapped
+        reply.isTrapped = state.room.trap != nil
         reply.neededState = state.neededState
         reply.lastApplied = state.lastApplied
         reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
@@ -337,6 +335,6 @@ enum Following {
                 recipient.node,
                 OutgoingSnapshot(
                     term: request.term, leader: request.leader, stream: recipient.stream, manifest: newest,
-                    carrier: state.me)))
+                    relay: state.me)))
     }
 }

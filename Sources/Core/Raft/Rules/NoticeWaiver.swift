@@ -28,7 +28,7 @@ extension NodeState {
     private var needsNotices: Bool { hasCommitWaiters || rulesAwaitEntries || handedOver.deadline != nil }
 
     func mayWaiveNotice(of request: AppendRequest, _ path: any ReplyPath) -> Bool {
-        guard !needsNotices, request.traced.isEmpty, request.carrier == nil else { return false }
+        guard !needsNotices, request.traced.isEmpty, request.relay == nil else { return false }
         // A withdrawal is a second reply. The links of a host can carry one, although they offer no relays.
         return settings.environment.share != nil || path.isReusable
     }

@@ -3,8 +3,7 @@
 /// A voter is *near* within one margin of the best one, and *far* beyond two. Between them it gets no leadership and may keep
 /// one that it has, so that a round trip that wavers moves nothing back and forth.
 package struct QuorumDistances {
-    /// The round trips from one member to those that it reaches; zero until they are measured. Empty for a release that
-    /// reports none.
+    /// The round trips from one member to those that it reaches; zero until they are measured. Empty until it reports.
     package typealias Report = [NodeID: Duration]
 
     /// Differences up to this arise within one data center, or on one busy machine.
@@ -16,8 +15,6 @@ package struct QuorumDistances {
 
     /// - Parameter report: Returns nil for a voter that is not heard.
     package init(of voters: [NodeID], report: (NodeID) -> Report?) {
-        // An earlier release would hand the leadership to far members again, so beside it all count as near.
-        guard !voters.contains(where: { report($0)?.isEmpty == true }) else { return }
         for voter in voters {
             var roundTrips = [Duration.zero]
             for other in voters where other != voter {

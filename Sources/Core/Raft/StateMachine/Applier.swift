@@ -142,7 +142,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if run.calls.isEmpty, let delay { delay.order(run) } else { mailbox.post(.apply(run)) }
     }
     nonisolated var sessionOwners: [SessionID: String] { publishedSessions.owners.withLock { $0 } }
-    nonisolated var wouldLoseSessions: Bool { publishedSessions.wouldBeLost.withLock { $0 } }
     nonisolated var sessionCounts: SessionCounts { publishedSessions.counts.withLock { $0 } }
     nonisolated func readSessions(_ done: @escaping @Sendable (SessionTable) -> Void) {
         if !mailbox.post(.readSessions(done)) { done(SessionTable()) }
@@ -293,19 +292,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         // A recorded witness gets no commands, so what it has applied before is out of date.
         let isEmpty = settings.environment.isWitness && configuration.isWitness(settings.id)
         let version = configuration.policy.applicationVersion
-        let form = settings.environment.dataForm
-        let known = clusterVersion
         // A state with objects is encoded at once.
-        func take() throws -> StateSnapshot {
-            try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
-        }
-        let state = isEmpty ? StateSnapshot { _ in } : try form?.using({ known }, take) ?? take()
-        let view = StateSnapshot { [traps] sink in
-            try traps.runOnState(.savingState) {
-                guard let form else { return try state.write(to: sink) }
-                try form.using({ known }, { try state.write(to: sink) })
-            }
-        }
+        let state =
+            isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
+        let view = StateSnapshot { [traps] sink in try traps.runOnState(.savingState) { try state.write(to: sink) } }
         let sessions = isEmpty ? SessionTable() : sessions.table
         return SnapshotBuilder.Source(
             view: view, sessions: sessions, last: lastAppliedID, configuration: configuration, configurationID: id,
@@ -638,7 +628,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         if builder != nil { localProperties = machine.localProperties() }
         start.findings.withLock { [warnings = localProperties.warnings] in $0.warnings += warnings }
-        sessions.examine(&machine)
+        try sessions.check(&machine)
         let applied = machine.lastApplied
         if let applied, applied.index > start.logEnd.index {
             throw RaftError(

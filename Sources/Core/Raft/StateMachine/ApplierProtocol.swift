@@ -25,8 +25,6 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func afterBuilds(_ body: @escaping @Sendable () -> Void)
     /// The number of sessions, and counts of what happened to their commands.
     var sessionCounts: SessionCounts { get }
-    /// Whether a restart would lose the sessions, because the state machine has files of its own and does not store them.
-    var wouldLoseSessions: Bool { get }
     var sessionOwners: [SessionID: String] { get }
     /// Shows the sessions once every run received so far is applied. `done` is called on the Applier's loop.
     func readSessions(_ done: @escaping @Sendable (SessionTable) -> Void)

@@ -24,18 +24,12 @@ public protocol ReplicatedCommand: Sendable {
 
     /// For the commands of this library. Leave it nil.
     @_documentation(visibility: internal)
-    var requiredFeature: CommandFeature? { get }
-
-    /// For the commands of this library. Leave it nil.
-    @_documentation(visibility: internal)
     static var commandHooks: CommandHooks? { get }
 }
 
 extension ReplicatedCommand {
     public var isCertainlyDecodable: Bool { false }
     public var requiredVersion: UInt32 { 0 }
-    @_documentation(visibility: internal)
-    public var requiredFeature: CommandFeature? { nil }
     @_documentation(visibility: internal)
     public static var commandHooks: CommandHooks? { nil }
 }

@@ -36,7 +36,6 @@ final class NodeHandle: PeerReceiver, Sendable {
     private let forwards: ForwardReceiver?
     /// Nil on a host, which decides that for all its replicas.
     private let joinsDrill: Bool?
-    private let olderMembers: (@Sendable () -> Set<NodeID>)?
     private let ownElectionTimeout: Duration
     let watchers = Watchers()
     /// Called with the id of a member that runs a successor of this cluster.
@@ -49,7 +48,6 @@ final class NodeHandle: PeerReceiver, Sendable {
         self.mailbox = mailbox
         self.forwards = forwards
         joinsDrill = settings.environment.share == nil ? settings.joinsDrill : nil
-        olderMembers = settings.environment.olderMembers
         self.peers = peers
         ownElectionTimeout = settings.electionTimeout.lowerBound
         var hello = Hello(
@@ -202,6 +200,9 @@ final class NodeHandle: PeerReceiver, Sendable {
     /// Decides whether a peer may connect. The transport has already checked its certificate. Here its membership
     /// counts, by the newer of the two configurations.
     func admit(_ hello: Hello) -> Admission {
+        guard hello.versions.cluster >= .lowest else {
+            return .refused("node \(hello.node) \(SupportedVersions.refusalOfEarlierRelease)")
+        }
         if published.withLock({ $0.isBound(hello) }) { return .accepted }
         let (mine, configuration, commitIndex, durableIndex, leader) = published.withLock {
             ($0.hello, $0.configuration, $0.status.commitIndex, $0.status.durableIndex, $0.leader)
@@ -367,7 +368,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     func receive(_ request: PeerRequest, reply: any ReplyPath) {
         if case .forward(let write) = request {
-            forwards?.receive(write, from: standing(of: write.sender), reply: reply, admitting: admit)
+            forwards?.receive(write, from: standing(of: write.sender), reply: reply)
             return
         }
         // If the mailbox is full or closed, the request is lost, which Raft tolerates. Callers reach their limit first:
@@ -395,19 +396,5 @@ extension NodeHandle {
     func meet(_ peer: NodeID, of other: ClusterGeneration) {
         let isTrusted = published.withLock { !$0.hasEnded && $0.configuration?.member(peer)?.isWitness == false }
         if isTrusted, other.supersedes(generation) { successors(peer) }
-    }
-}
-
-extension NodeHandle {
-    /// Throws if a member could not read a command with this feature.
-    func admit(_ feature: CommandFeature) throws(RaftError) {
-        let configuration: ClusterConfiguration? = withStatus { status in
-            // Only a leader hears of all members, so it decides about forwarded commands.
-            let isFollower = status.leader.map { $0.id != status.id } ?? false
-            return isFollower || status.clusterVersion >= feature.version ? nil : status.configuration
-        }
-        guard let configuration else { return }
-        let older = olderMembers?() ?? []
-        if let refusal = feature.refusal(in: configuration, older: older) { throw refusal }
     }
 }

@@ -72,16 +72,16 @@ public struct AppendRequest: Hashable, Sendable {
     public var entries: [EntryBatch]
     /// The receiver's neighbours that need the same entries. The receiver passes them on, so that they cross a long way
     /// only once.
-    public var passOn: [Neighbour] = []
+    public var relayTargets: [RelayTarget] = []
     /// The member that passes this message on; nil if it comes from the leader itself. The reply goes to the leader.
-    public var carrier: NodeID?
+    public var relay: NodeID?
     /// Those of the entries whose commands are traced.
     public var traced: [TracedEntry] = []
     /// Whether the way to the receiver is so long that compressing the entries saves time. Not sent.
     package var isLongWay = false
 
     /// A member that gets the same entries, with its own stream and sequence number.
-    public struct Neighbour: Hashable, Sendable {
+    public struct RelayTarget: Hashable, Sendable {
         public var node: NodeID
         public var stream: StreamID
         public var sequence: UInt64
@@ -106,7 +106,7 @@ public struct AppendRequest: Hashable, Sendable {
     }
     public static func == (a: AppendRequest, b: AppendRequest) -> Bool {
         a.term == b.term && a.leader == b.leader && a.stream == b.stream && a.sequence == b.sequence
-            && a.previous == b.previous && a.passOn == b.passOn && a.carrier == b.carrier
+            && a.previous == b.previous && a.relayTargets == b.relayTargets && a.relay == b.relay
             && a.leaderCommit == b.leaderCommit && a.traced == b.traced
             && a.entries.lazy.flatMap(\.bytes).elementsEqual(b.entries.lazy.flatMap(\.bytes))
     }
@@ -176,7 +176,7 @@ public struct HeartbeatRequest: Hashable, Sendable {
     public var snapshotFor: Recipient?
     /// Whether the leader looks for a successor that reaches enough zones; see ``HeartbeatReply/reached``.
     public var asksWhoIsReached = false
-    /// The links that are not known to work, of the leader and of the followers that it hears. Nil before 0.6.0, where
+    /// The links that are not known to work, of the leader and of the followers that it hears. Nil where
     /// links are not watched, and in heartbeats that are sent for reads or commits.
     package var missingLinks: [BrokenLink]?
     /// Whether the leader will send no more heartbeats for as long as nothing happens.
@@ -229,7 +229,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var isTrapped = false
     /// Whether the sender wants no entries until it has applied more of those that it has.
     package var isBacklogged = false
-    /// The last entry that the sender's state machine has applied. Nil before 0.8.0.
+    /// The last entry that the sender's state machine has applied.
     package var lastApplied: LogIndex?
     /// The longest recent pause of the sender; 0 if none was long enough to matter.
     package var pauseMilliseconds: UInt16 = 0
@@ -240,20 +240,20 @@ public struct HeartbeatReply: Hashable, Sendable {
     /// The sender's zone, as long as its configuration has none for it. On a host, also while that has another one.
     public var zone: String?
     /// Whether the leader's entries may come through a relay in the sender's zone.
-    public var takesPassedOn: Bool
+    public var acceptsRelayed: Bool
     /// Whether the sender is a witness.
     public var isWitness = false
     /// The members that the sender reaches, itself among them. Empty unless the heartbeat has asked for that.
     public var reached: [NodeID] = []
     /// The sender's ``MemberLinks/missing``. Nil unless it watches its links, and the heartbeat has told of the others.
     package var missingPeers: [NodeID]?
-    /// The sender's round trips. They accompany ``missingPeers`` from 0.7.0 on.
+    /// The sender's round trips. They accompany ``missingPeers``.
     package var roundTrips = QuorumDistances.Report()
-    /// Whether the sender is on probation; see ``Probations``. Before 0.8.0, also whether its disk is slow.
+    /// Whether the sender is on probation; see ``Probations``.
     package var declinesLeadership = false
     /// During a probation: how many of the sender's links to voters flapped while it led.
     package var failedLinkCount: UInt8 = 0
-    /// How long the sender's disk takes for a write; 0 before 0.8.0.
+    /// How long the sender's disk takes for a write.
     package var writeMilliseconds: UInt16 = 0
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
     package var wallClock: Int64 = 0
@@ -261,9 +261,9 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var neededState: LogIndex?
     public init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
-        digest: StateDigest? = nil, zone: String? = nil, takesPassedOn: Bool = false
+        digest: StateDigest? = nil, zone: String? = nil, acceptsRelayed: Bool = false
     ) {
-        self.takesPassedOn = takesPassedOn
+        self.acceptsRelayed = acceptsRelayed
         self.zone = zone
         self.isFull = isFull
         self.digest = digest
@@ -341,7 +341,7 @@ public struct SnapshotRequest: Hashable, Sendable {
     /// Part of the snapshot. Empty only if the snapshot is.
     public var bytes: [UInt8]
     /// The member that sends its own snapshot for the leader; nil if the leader sends it.
-    public var carrier: NodeID?
+    public var relay: NodeID?
     /// Whether compressing the bytes saves time. Not sent.
     package var isLongWay = false
     public init(
@@ -480,10 +480,10 @@ public enum PeerRequest: Hashable, Sendable {
     public var sender: NodeID {
         switch self {
         case .vote(let request): request.candidate
-        case .append(let request): request.carrier ?? request.leader
+        case .append(let request): request.relay ?? request.leader
         case .heartbeat(let request): request.leader
         case .timeoutNow(let request): request.leader
-        case .snapshot(let request): request.carrier ?? request.leader
+        case .snapshot(let request): request.relay ?? request.leader
         case .readIndex(let request): request.asker
         case .forward(let request): request.sender
         }

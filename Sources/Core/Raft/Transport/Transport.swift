@@ -162,10 +162,9 @@ public struct Hello: Hashable, Sendable {
     public var bootstrap: UInt64?
     /// The id of the newest configuration in the node's log.
     public var configuration: LogID
-    /// The cluster history that the node's log belongs to. Nil if the log does not name one, or if the node runs a
-    /// release that does not support it.
+    /// The cluster history that the node's log belongs to. Nil if the log does not name one.
     public var history: ClusterHistory?
-    /// What the node can read and apply. Releases that do not say it support the first versions only.
+    /// What the node can read and apply.
     public var versions = SupportedVersions()
     /// Whether the node is a witness. A leader must know that before it counts anything that the node acknowledges.
     public var isWitness = false

@@ -22,14 +22,16 @@ package struct DamagedData: Sendable {
     private let directory: String
     private let cluster: String
     private let node: NodeID
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     package var path: String { directory + "/damaged" }
     private var moving: String { path + "/moving" }
     private var moved: String { path + "/moved" }
     private var solePath: String { directory + "/sole" }
     private var outdatedPath: String { directory + "/outdated" }
 
-    package init(in directory: String, cluster: String, node: NodeID, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(
+        in directory: String, cluster: String, node: NodeID, fileSystem: any StorageFileSystem = POSIXFileSystem()
+    ) {
         self.directory = withoutTrailingSlashes(directory)
         self.cluster = cluster
         self.node = node

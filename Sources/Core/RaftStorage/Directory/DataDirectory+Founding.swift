@@ -6,7 +6,7 @@ extension DataDirectory {
     static func unfinishedPath(_ path: String) -> String { path + "/unfinished" }
 
     /// Whether a recovery or a restore has begun to write this directory, and has not committed it.
-    static func isUnfinished(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+    static func isUnfinished(_ path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) -> Bool {
         guard try fileSystem.kind(of: unfinishedPath(path)) != nil else { return false }
         return try fileSystem.kind(of: identityPath(path)) == nil
     }
@@ -26,7 +26,7 @@ extension DataDirectory {
     /// - Throws: `.wrongDirectory` when `path` holds something else, or another process is using it;
     ///   `.invalidConfiguration`, `.storage`, and any error of `fill`.
     static func found(
-        _ path: String, identity: Identity, state: HardState, fileSystem: any FileSystem,
+        _ path: String, identity: Identity, state: HardState, fileSystem: any StorageFileSystem,
         fill: (SnapshotDirectory) throws(RaftError) -> Void, willCommit: () throws(RaftError) -> Void = {}
     ) throws(RaftError) -> DataDirectory {
         try checkNames(path, cluster: identity.cluster, node: identity.node)
@@ -61,7 +61,7 @@ extension DataDirectory {
     }
 
     /// Completes a directory that was interrupted after its `willCommit`.
-    static func commit(_ path: String, identity: Identity, fileSystem: any FileSystem) throws(RaftError) {
+    static func commit(_ path: String, identity: Identity, fileSystem: any StorageFileSystem) throws(RaftError) {
         let lock = try DirectoryLock(path, fileSystem)
         defer { lock.release() }
         try fileSystem.replace(identityPath(path), with: identity.encoded)
@@ -69,7 +69,7 @@ extension DataDirectory {
         try fileSystem.syncDirectory(path)
     }
 
-    private static func checkIsFree(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+    private static func checkIsFree(_ path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) {
         if try isUnfinished(path, fileSystem) { return }
         let reason: String
         switch try contents(of: path, fileSystem: fileSystem) {

@@ -34,7 +34,7 @@ public final class DataDirectory: Sendable {
     /// Counts the steps of writing and verifying snapshots, from 1. All groups of a host share it, because their snapshots
     /// wait for each other.
     package let snapshotProgress = Locked<UInt64>(1)
-    let fileSystem: any FileSystem
+    let fileSystem: any StorageFileSystem
     private let lock: DirectoryLock
 
     var logPath: String { Self.logPath(path) }
@@ -54,7 +54,7 @@ public final class DataDirectory: Sendable {
     static func logPath(_ path: String) -> String { path + "/log" }
     static func identityPath(_ path: String) -> String { path + "/identity" }
 
-    init(path: String, identity: Identity, isNew: Bool, fileSystem: any FileSystem, lock: DirectoryLock) {
+    init(path: String, identity: Identity, isNew: Bool, fileSystem: any StorageFileSystem, lock: DirectoryLock) {
         self.path = path
         self.identity = identity
         self.isNew = isNew
@@ -65,7 +65,8 @@ public final class DataDirectory: Sendable {
     /// Reports what a path holds, and changes nothing.
     ///
     /// - Throws: `.corrupt` or `.wrongDirectory` when the identity file cannot be read; `.storage`.
-    public static func contents(of path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError)
+    public static func contents(of path: String, fileSystem: any StorageFileSystem = POSIXFileSystem())
+        throws(RaftError)
         -> Contents
     {
         switch try fileSystem.kind(of: path) {
@@ -96,7 +97,7 @@ public final class DataDirectory: Sendable {
     }
 
     /// Whether a path without an identity file has the other files of a data directory in use.
-    private static func hasLostIdentity(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+    private static func hasLostIdentity(_ path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) -> Bool {
         guard try fileSystem.kind(of: path) == .directory, try fileSystem.kind(of: path + "/vote") == .file,
             try fileSystem.kind(of: unfinishedPath(path)) == nil,
             try EndMark(in: path, fileSystem: fileSystem).read() == nil,
@@ -105,7 +106,7 @@ public final class DataDirectory: Sendable {
         return try fileSystem.list(logPath(path)).contains { Segment.number(in: $0) != nil }
     }
 
-    private static func isUnused(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+    private static func isUnused(_ path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) -> Bool {
         let file = try fileSystem.open(path, .read)
         defer { file.close() }
         let size = try file.size()
@@ -120,7 +121,8 @@ public final class DataDirectory: Sendable {
     ///   by another process, is not a data directory, or, with ``Mode/existing``, is empty. `.corrupt` when its
     ///   identity file is damaged or lost. `.invalidConfiguration` for an invalid path, cluster name or node id. `.storage`.
     public static func open(
-        _ path: String, cluster: String, node: NodeID, mode: Mode, fileSystem: any FileSystem = POSIXFileSystem(),
+        _ path: String, cluster: String, node: NodeID, mode: Mode,
+        fileSystem: any StorageFileSystem = POSIXFileSystem(),
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) -> DataDirectory {
         try checkNames(path, cluster: cluster, node: node)

@@ -7,8 +7,8 @@ internal import Raft
 final class DirectoryLock: Sendable {
     /// Holds the lock until the last reference is gone.
     private final class LockedFile: Sendable {
-        private let file: any FileHandle
-        init(_ file: any FileHandle) { self.file = file }
+        private let file: any StorageFile
+        init(_ file: any StorageFile) { self.file = file }
         deinit { file.close() }
     }
     private let file: Locked<LockedFile?>
@@ -18,7 +18,7 @@ final class DirectoryLock: Sendable {
     /// Takes the lock.
     ///
     /// - Throws: `.wrongDirectory` when another node holds it; `.storage`.
-    convenience init(_ directory: String, _ fileSystem: any FileSystem) throws(RaftError) {
+    convenience init(_ directory: String, _ fileSystem: any StorageFileSystem) throws(RaftError) {
         let path = directory + "/lock"
         let file = try fileSystem.open(path, .createOrKeep)
         guard try file.tryLock() else {

@@ -2,7 +2,7 @@ package import Raft
 
 /// Says that the generation in a data directory has ended. No node starts on the directory, and only a drill recovers from it.
 ///
-/// The mark's file name gives the reason. Earlier releases know the same two names, so they obey the mark too.
+/// The mark's file name gives the reason.
 package struct EndMark: Sendable {
     enum Reason: Hashable {
         /// The empty file `superseded`: the node has met a successor, which may be out of reach at the next start.
@@ -13,11 +13,11 @@ package struct EndMark: Sendable {
     }
 
     private let directory: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     private var supersededPath: String { directory + "/superseded" }
     private var recoveredPath: String { directory + "/recovered" }
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         self.directory = withoutTrailingSlashes(directory)
         self.fileSystem = fileSystem
     }

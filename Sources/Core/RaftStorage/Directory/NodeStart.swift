@@ -75,8 +75,7 @@ package struct NodeStart {
             try checkInitialMembers()
             // A node that has lost its disk has also lost its vote and the entries that it acknowledged. If it starts as new
             // under its old id, it can elect a leader without committed entries.
-            // The server only warns: an operator asks for --bootstrap, and scripts begin new clusters at the same paths.
-            guard starter == .program, try mark.isThere() else { return .create }
+            guard try mark.isThere() else { return .create }
             throw RaftError(
                 .wrongDirectory,
                 "there is no data in \(path), but \(hadData); \(remedy). To begin a new cluster with all members empty, remove \(mark.path) on each of them first"
@@ -162,7 +161,6 @@ package struct NodeStart {
     private func begin(_ directory: DataDirectory) -> [Note] {
         var advice = ""
         do throws(RaftError) {
-            if origin == .bootstrap, try mark.isThere() { advice = ". The directory was lost or emptied: \(hadData)" }
             try mark.leave()
         } catch {
             advice =

@@ -7,7 +7,7 @@ public import Raft
 /// id 0 has the history id.
 public final class PeerFile: PeerMemory {
     private let path: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     /// The data directory, locked during each write; nil when the file is only read.
     private let owner: DataDirectory?
     private let known: Locked<[NodeID: Incarnation]>
@@ -16,7 +16,7 @@ public final class PeerFile: PeerMemory {
     private static let checksumName = "checksum "
 
     /// - Throws: `.corrupt` when the file differs from what was written; `.storage`.
-    init(directory: String, fileSystem: any FileSystem, owner: DataDirectory? = nil) throws(RaftError) {
+    init(directory: String, fileSystem: any StorageFileSystem, owner: DataDirectory? = nil) throws(RaftError) {
         path = directory + "/peers"
         self.owner = owner
         self.fileSystem = fileSystem

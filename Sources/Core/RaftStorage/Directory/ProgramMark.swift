@@ -4,7 +4,7 @@ package import Raft
 /// cannot read.
 package struct ProgramMark {
     private let directory: String
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any StorageFileSystem = POSIXFileSystem()
     private var path: String { directory + "/machine" }
 
     package init(in directory: String) { self.directory = withoutTrailingSlashes(directory) }
@@ -27,7 +27,7 @@ package struct ProgramMark {
     }
 }
 
-extension FileSystem {
+extension StorageFileSystem {
     /// The lines of a small file; nil if it cannot be read.
     func lines(of path: String) -> [String]? {
         guard (try? kind(of: path)) == .file, let file = try? open(path, .read) else { return nil }

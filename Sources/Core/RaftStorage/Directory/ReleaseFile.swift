@@ -5,9 +5,9 @@ package struct ReleaseFile {
     private static let title = Array("RAFTREL1".utf8)
 
     package let path: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         path = withoutTrailingSlashes(directory) + "/release"
         self.fileSystem = fileSystem
     }

@@ -15,7 +15,7 @@ package final class ReplayMarkFile: Sendable {
 
     private let path: String
     private let incarnation: Incarnation
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any StorageFileSystem = POSIXFileSystem()
     private let waiting = Locked<ReplayMark?>(nil)
     private let writing = CriticalSection()
 

@@ -7,15 +7,15 @@ package struct RevocationFile: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         /// The signed lists that the process passes on, as PEM.
         case lists = "revocations"
-        /// Every certificate that was ever revoked. It is a separate file because 0.5.0 rewrites the other one.
+        /// Every certificate that was ever revoked.
         case serials = "revoked"
     }
 
     private let kind: Kind
     private let path, copyPath: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
 
-    package init(_ kind: Kind = .lists, in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(_ kind: Kind = .lists, in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         self.fileSystem = fileSystem
         let directory = withoutTrailingSlashes(directory)
         self.kind = kind
@@ -51,7 +51,7 @@ package struct RevocationFile: Sendable {
     ///
     /// - Parameter isUnborn: whether that directory has to stay empty, so that only its copy can be written.
     static func pass(
-        from members: [String], to successor: String, isUnborn: Bool = false, _ fileSystem: any FileSystem
+        from members: [String], to successor: String, isUnborn: Bool = false, _ fileSystem: any StorageFileSystem
     ) throws(RaftError) {
         for kind in Kind.allCases {
             let target = RevocationFile(kind, in: successor, fileSystem: fileSystem)

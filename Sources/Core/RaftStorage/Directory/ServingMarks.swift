@@ -8,11 +8,11 @@ package import Raft
 /// normal stop, or if the state was ahead of the log. `outvoted` is empty.
 package struct ServingMarks: Sendable {
     private let directory: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     private var served: String { directory + "/served" }
     private var outvoted: String { directory + "/outvoted" }
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         self.directory = withoutTrailingSlashes(directory)
         self.fileSystem = fileSystem
     }

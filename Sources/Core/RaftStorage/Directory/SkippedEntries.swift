@@ -11,7 +11,7 @@ enum SkippedEntries {
     private static func path(_ directory: String) -> String { directory + "/skipped" }
 
     /// - Throws: `.corrupt` when the file differs from what was written; `.storage`.
-    static func read(_ directory: String, _ fileSystem: any FileSystem) throws(RaftError) -> Set<LogID> {
+    static func read(_ directory: String, _ fileSystem: any StorageFileSystem) throws(RaftError) -> Set<LogID> {
         let path = path(directory)
         guard try fileSystem.kind(of: path) != nil else { return [] }
         let file = try fileSystem.open(path, .read)
@@ -32,12 +32,13 @@ enum SkippedEntries {
         return ids
     }
 
-    static func write(_ ids: Set<LogID>, _ directory: String, _ fileSystem: any FileSystem) throws(RaftError) {
+    static func write(_ ids: Set<LogID>, _ directory: String, _ fileSystem: any StorageFileSystem) throws(RaftError) {
         try fileSystem.replace(path(directory), with: encode(ids))
     }
 
     /// Writes the file again if it is damaged or missing. Returns whether it did.
-    static func restore(_ ids: Set<LogID>, _ directory: String, _ fileSystem: any FileSystem) throws(RaftError) -> Bool
+    static func restore(_ ids: Set<LogID>, _ directory: String, _ fileSystem: any StorageFileSystem) throws(RaftError)
+        -> Bool
     {
         ids.isEmpty ? false : try fileSystem.restore(path(directory), to: encode(ids))
     }

@@ -8,13 +8,13 @@ package struct StartedMark: Sendable {
     /// Where the mark is.
     package let path: String
     private let title: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
 
     /// - Parameters:
     ///   - directory: the data directory that the mark is about.
     ///   - cluster: with `node`, whose mark counts. Another member's is replaced.
     package init(
-        beside directory: String, cluster: String, node: NodeID, fileSystem: any FileSystem = POSIXFileSystem()
+        beside directory: String, cluster: String, node: NodeID, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) {
         path = withoutTrailingSlashes(directory) + ".started"
         title = "Node \(node) of cluster \(cluster) has had data in \(directory)."

@@ -3,10 +3,10 @@ package import Raft
 /// The file `held` in a data directory, with the traps that its process knows of. It is always replaced as a whole.
 package struct TrapFile: Sendable {
     private let directory: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     package var path: String { directory + "/held" }
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         self.directory = withoutTrailingSlashes(directory)
         self.fileSystem = fileSystem
     }

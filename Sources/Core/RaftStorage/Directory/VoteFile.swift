@@ -31,7 +31,7 @@ struct VoteFile {
         var state: HardState
     }
 
-    private var file: any FileHandle
+    private var file: any StorageFile
     private let incarnation: Incarnation
     private var current: Copy
     /// A log without any segment is refused anyway.
@@ -40,7 +40,7 @@ struct VoteFile {
     /// The durable term and vote.
     var state: HardState { current.state }
 
-    private init(file: any FileHandle, incarnation: Incarnation, current: Copy) {
+    private init(file: any StorageFile, incarnation: Incarnation, current: Copy) {
         self.file = file
         self.incarnation = incarnation
         self.current = current
@@ -48,7 +48,7 @@ struct VoteFile {
 
     /// Creates the file in a new directory. The caller syncs the directory.
     static func create(
-        _ path: String, state: HardState = HardState(), incarnation: Incarnation, fileSystem: any FileSystem
+        _ path: String, state: HardState = HardState(), incarnation: Incarnation, fileSystem: any StorageFileSystem
     ) throws(RaftError) {
         let file = try fileSystem.open(path, .createEmpty)
         defer { file.close() }
@@ -63,7 +63,7 @@ struct VoteFile {
     ///
     /// - Throws: `.corrupt` when neither copy is intact, or the copies contradict each other.
     static func open(
-        _ path: String, incarnation: Incarnation, fileSystem: any FileSystem
+        _ path: String, incarnation: Incarnation, fileSystem: any StorageFileSystem
     ) throws(RaftError) -> VoteFile {
         let file = try existing(path, .readWrite, fileSystem)
         do throws(RaftError) {
@@ -78,7 +78,7 @@ struct VoteFile {
     ///
     /// - Throws: as ``open(_:incarnation:fileSystem:)``.
     static func inspect(
-        _ path: String, incarnation: Incarnation, fileSystem: any FileSystem
+        _ path: String, incarnation: Incarnation, fileSystem: any StorageFileSystem
     ) throws(RaftError) -> (state: HardState, isWhole: Bool) {
         let file = try existing(path, .read, fileSystem)
         defer { file.close() }
@@ -87,8 +87,8 @@ struct VoteFile {
     }
 
     private static func existing(
-        _ path: String, _ mode: OpenMode, _ fileSystem: any FileSystem
-    ) throws(RaftError) -> any FileHandle {
+        _ path: String, _ mode: OpenMode, _ fileSystem: any StorageFileSystem
+    ) throws(RaftError) -> any StorageFile {
         guard try fileSystem.kind(of: path) == .file else {
             throw lost(path, "the file with term and vote is missing")
         }
@@ -96,7 +96,7 @@ struct VoteFile {
     }
 
     private static func copies(
-        in file: any FileHandle, _ incarnation: Incarnation
+        in file: any StorageFile, _ incarnation: Incarnation
     ) throws(RaftError) -> (all: [Copy?], newest: Copy) {
         var copies: [Copy?] = []
         for offset in offsets {
@@ -112,7 +112,7 @@ struct VoteFile {
         return (copies, newest)
     }
 
-    private static func recover(_ file: any FileHandle, _ incarnation: Incarnation) throws(RaftError) -> VoteFile {
+    private static func recover(_ file: any StorageFile, _ incarnation: Incarnation) throws(RaftError) -> VoteFile {
         let (copies, newest) = try copies(in: file, incarnation)
         // The newest copy may have been written by a process that died before it synced, or whose sync failed. The
         // kernel may then treat its pages as clean, so that another sync alone writes nothing. Write the copy over
@@ -154,7 +154,7 @@ struct VoteFile {
     }
 
     /// - Throws: `.corrupt` if the log has once reached a later segment than the last one that it has now.
-    static func check(_ path: String, lastSegment: Segment?, fileSystem: any FileSystem) throws(RaftError) {
+    static func check(_ path: String, lastSegment: Segment?, fileSystem: any StorageFileSystem) throws(RaftError) {
         guard let lastSegment, try fileSystem.kind(of: path) == .file else { return }
         let file = try fileSystem.open(path, .read)
         defer { file.close() }
@@ -178,7 +178,7 @@ struct VoteFile {
     }
 
     /// If the file is damaged or missing, writes a whole one beside it, and returns true. Errors leave the file usable.
-    func prepareReplacement(_ fileSystem: any FileSystem) throws(RaftError) -> Bool {
+    func prepareReplacement(_ fileSystem: any StorageFileSystem) throws(RaftError) -> Bool {
         var parts = Self.offsets.map { ($0, Self.encode(current, incarnation)) }
         if notedSegment > 1 { parts.append((Self.segmentOffset, Self.encode(segment: notedSegment))) }
         let found = try fileSystem.reread(file.path, upTo: Self.fileSize) ?? []
@@ -193,7 +193,7 @@ struct VoteFile {
     }
 
     /// Switches to the prepared file. After an error nothing may be written: it could go to a file without a name.
-    mutating func takeReplacement(_ fileSystem: any FileSystem) throws(RaftError) {
+    mutating func takeReplacement(_ fileSystem: any StorageFileSystem) throws(RaftError) {
         let path = file.path
         try fileSystem.rename(path + ".tmp", to: path)
         try fileSystem.syncDirectory(parentDirectory(of: path))

@@ -2,7 +2,7 @@ public import Raft
 internal import RaftPlatform
 
 /// The operating system's files. Directories are created for their owner alone (0700), and so are files (0600).
-public struct POSIXFileSystem: FileSystem {
+public struct POSIXFileSystem: StorageFileSystem {
     private let base = WorkingDirectory()
 
     /// Relative paths begin at the present working directory, even if the program changes that later.
@@ -35,7 +35,7 @@ public struct POSIXFileSystem: FileSystem {
         }
     }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let flags =
             switch mode {
             case .read: O_RDONLY
@@ -125,7 +125,7 @@ private func failed(_ operation: String, _ path: String, _ code: Int32 = errno, 
         cause: isRead && code == EIO ? FileProblem.unreadable : nil)
 }
 
-private final class POSIXFile: FileHandle, CachedFile, @unchecked Sendable {
+private final class POSIXFile: StorageFile, CachedFile, @unchecked Sendable {
     // @unchecked: the two variables change only in tryLock() and close(). The protocol allows no other call at the same
     // time.
     let path: String

@@ -1,12 +1,12 @@
 public import Raft
 
 /// A file system that reports the duration of each sync of the log, which every write waits for.
-public struct TimedFileSystem: FileSystem {
-    private let base: any FileSystem
+public struct TimedFileSystem: StorageFileSystem {
+    private let base: any StorageFileSystem
     private let onSync: @Sendable (Duration) -> Void
 
     /// `onSync` is called after each sync of a log segment, on the thread that synced; it must not block.
-    public init(_ base: any FileSystem, onSync: @escaping @Sendable (Duration) -> Void) {
+    public init(_ base: any StorageFileSystem, onSync: @escaping @Sendable (Duration) -> Void) {
         self.base = base
         self.onSync = onSync
     }
@@ -21,7 +21,7 @@ public struct TimedFileSystem: FileSystem {
     /// Forwards to the underlying file system. Not timed: a segment's name is durable before entries are written to it.
     public func syncDirectory(_ path: String) throws(RaftError) { try base.syncDirectory(path) }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let file = try base.open(path, mode)
         let name = String(path[(path.lastIndex(of: "/").map { path.index(after: $0) } ?? path.startIndex)...])
         // A segment that is being created in advance has another name, and no write waits for it.
@@ -29,10 +29,10 @@ public struct TimedFileSystem: FileSystem {
     }
 }
 
-private final class TimedFile: FileHandle, CachedFile {
-    private let base: any FileHandle
+private final class TimedFile: StorageFile, CachedFile {
+    private let base: any StorageFile
     private let onSync: @Sendable (Duration) -> Void
-    init(_ base: any FileHandle, _ onSync: @escaping @Sendable (Duration) -> Void) {
+    init(_ base: any StorageFile, _ onSync: @escaping @Sendable (Duration) -> Void) {
         self.base = base
         self.onSync = onSync
     }

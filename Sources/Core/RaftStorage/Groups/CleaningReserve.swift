@@ -5,7 +5,7 @@ struct CleaningReserve {
     private static let stepBytes = 1 << 20
 
     private let path: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     private let wantedBytes: Int
     private var isComplete = false
 

@@ -12,7 +12,7 @@ package struct RestoredHost {
 
     /// No host starts on the directory before all of it is durable. After a crash, the same call starts over.
     package func write(
-        to path: String, cluster: String, host: NodeID, incarnation: Incarnation, fileSystem: any FileSystem
+        to path: String, cluster: String, host: NodeID, incarnation: Incarnation, fileSystem: any StorageFileSystem
     ) throws(RaftError) {
         try DataDirectory.checkNames(path, cluster: cluster, node: host)
         let identity = Identity(cluster: SharedLog.identity(of: cluster), node: host, incarnation: incarnation)

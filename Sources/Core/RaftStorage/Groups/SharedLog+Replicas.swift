@@ -34,7 +34,7 @@ extension SharedLog {
         index.withLock { $0.notes.filter { !$0.key.hasPrefix(SharedIndex.damagePrefix) }.mapValues(\.value) }
     }
 
-    /// Writes notes in the order of their keys; an empty one is removed. From the first one on, 0.3.0 refuses the log.
+    /// Writes notes in the order of their keys; an empty one is removed.
     package func keep(notes: [String: [UInt8]], completion: @escaping Completion) {
         add(Self.records(ofNotes: notes), waitsForRoom: true, completion: completion)
     }
@@ -84,7 +84,7 @@ extension SharedLog {
     }
 }
 
-extension FileSystem {
+extension StorageFileSystem {
     func removeTree(_ path: String) throws(RaftError) {
         guard let kind = try kind(of: path) else { return }
         if kind == .directory {

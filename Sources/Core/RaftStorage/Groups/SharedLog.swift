@@ -306,7 +306,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
     }
 
     private func storeBeginning() throws {
-        // 0.3.0 can still open a log without notes, and would not keep the beginning current.
+        // A log without notes has format 3, which records no beginning.
         guard index.withLock({ !$0.notes.isEmpty }) else { return }
         try log.write([LogBeginning.storing(firstNeeded)])
         isBeginningStored = true

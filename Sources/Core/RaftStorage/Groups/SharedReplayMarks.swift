@@ -3,11 +3,11 @@ package import Raft
 /// The file `applied` of a host: a ``ReplayMarkFile`` for each replica, behind its u32 length.
 package final class SharedReplayMarks: Sendable {
     private let path: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     private let state = Locked((marks: [Incarnation: [UInt8]](), isChanged: false))
     private let writing = CriticalSection()
 
-    package init(in directory: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init(in directory: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         path = withoutTrailingSlashes(directory) + "/applied"
         self.fileSystem = fileSystem
     }

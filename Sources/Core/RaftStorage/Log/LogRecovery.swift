@@ -9,7 +9,7 @@ struct LogRecovery {
     }
 
     let directory: String
-    let fileSystem: any FileSystem
+    let fileSystem: any StorageFileSystem
     let incarnation: Incarnation
     /// How the segments are opened.
     private let mode: OpenMode
@@ -45,7 +45,7 @@ struct LogRecovery {
     /// The offset where the last frame of the previous segment ends.
     private var previousEnd = Format.firstFrame
 
-    init(directory: String, fileSystem: any FileSystem, incarnation: Incarnation, mode: OpenMode = .readWrite) {
+    init(directory: String, fileSystem: any StorageFileSystem, incarnation: Incarnation, mode: OpenMode = .readWrite) {
         self.directory = directory
         self.mode = mode
         self.fileSystem = fileSystem

@@ -8,13 +8,13 @@ final class Segment: Sendable {
     private static let suffix = ".segment"
 
     let number: UInt64
-    let file: any FileHandle
+    let file: any StorageFile
     /// The size in bytes. All of it is allocated on disk.
     let size: Int
     /// The initial value for the checksums of the segment's frames.
     let seed: UInt32
 
-    init(number: UInt64, file: any FileHandle, size: Int, incarnation: Incarnation) {
+    init(number: UInt64, file: any StorageFile, size: Int, incarnation: Incarnation) {
         self.number = number
         self.file = file
         self.size = size
@@ -39,7 +39,7 @@ final class Segment: Sendable {
     ///
     /// - Throws: `.outOfSpace` only before the segment has its name; the call may then be repeated.
     static func create(
-        number: UInt64, size: Int, incarnation: Incarnation, in directory: String, fileSystem: any FileSystem
+        number: UInt64, size: Int, incarnation: Incarnation, in directory: String, fileSystem: any StorageFileSystem
     ) throws(RaftError) -> Segment {
         var draft = try SegmentDraft(
             number: number, size: size, incarnation: incarnation, in: directory, fileSystem: fileSystem)
@@ -62,7 +62,7 @@ final class Segment: Sendable {
         return bytes
     }
 
-    fileprivate static func fillWithZeros(_ file: any FileHandle, _ range: Range<Int>) throws(RaftError) {
+    fileprivate static func fillWithZeros(_ file: any StorageFile, _ range: Range<Int>) throws(RaftError) {
         let chunk = [UInt8](repeating: 0, count: min(range.count, SegmentDraft.largestWrite))
         var offset = range.lowerBound
         while offset < range.upperBound {
@@ -94,7 +94,8 @@ final class Segment: Sendable {
 
     /// Opens an existing segment and checks its header.
     static func open(
-        number: UInt64, incarnation: Incarnation, in directory: String, mode: OpenMode, fileSystem: any FileSystem
+        number: UInt64, incarnation: Incarnation, in directory: String, mode: OpenMode,
+        fileSystem: any StorageFileSystem
     ) throws(RaftError) -> Segment {
         let path = directory + "/" + name(of: number)
         let file = try fileSystem.open(path, mode)
@@ -147,16 +148,16 @@ struct SegmentDraft {
     let size: Int
     /// The number of bytes written so far.
     private(set) var filled: Int
-    private let file: any FileHandle
+    private let file: any StorageFile
     private let incarnation: Incarnation
     private let directory: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
     private var temporary: String { directory + "/" + Segment.temporaryName }
     private var path: String { directory + "/" + Segment.name(of: number) }
 
     /// Creates the file and writes the header and the first zeros. That completes a small segment.
     init(
-        number: UInt64, size: Int, incarnation: Incarnation, in directory: String, fileSystem: any FileSystem
+        number: UInt64, size: Int, incarnation: Incarnation, in directory: String, fileSystem: any StorageFileSystem
     ) throws(RaftError) {
         let path = directory + "/" + Segment.name(of: number)
         guard try fileSystem.kind(of: path) == nil else {
@@ -223,7 +224,7 @@ struct SegmentDraft {
         try? fileSystem.remove(temporary)
     }
 
-    private func orDiscard(_ body: (any FileHandle) throws(RaftError) -> Void) throws(RaftError) {
+    private func orDiscard(_ body: (any StorageFile) throws(RaftError) -> Void) throws(RaftError) {
         do { try body(file) } catch {
             discard()
             throw error

@@ -35,7 +35,7 @@ public struct DirectoryCheck: Sendable {
     /// - Throws: `.wrongDirectory`, `.corrupt` and `.storage` as ``OfflineLog/init(_:fileSystem:)``, when the directory
     ///   cannot be checked at all.
     public init(
-        _ path: String, fileSystem: any FileSystem = POSIXFileSystem(),
+        _ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem(),
         progress: (_ index: LogIndex, _ last: LogIndex) -> Void = { _, _ in }
     ) throws(RaftError) {
         let log = try OfflineLog(path, fileSystem: fileSystem)

@@ -11,16 +11,18 @@ public final class OfflineDirectory: Sendable {
     let log: OfflineLog
     /// The entries of `recovered`.
     let entries: any LogStore
-    let fileSystem: any FileSystem
+    let fileSystem: any StorageFileSystem
 
     /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format or is in use; `.corrupt`
     ///   when anything in it is damaged; `.storage`.
-    public convenience init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    public convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         try self.init(path, group: nil, fileSystem: fileSystem)
     }
 
     /// - Parameter group: one of a host's groups; nil for a single node.
-    package init(_ path: String, group: String?, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    package init(_ path: String, group: String?, fileSystem: any StorageFileSystem = POSIXFileSystem())
+        throws(RaftError)
+    {
         let log = try OfflineLog(path, fileSystem: fileSystem)
         let (path, identity) = (log.path, log.identity)
         do throws(RaftError) {
@@ -96,7 +98,8 @@ public final class OfflineDirectory: Sendable {
     }
 
     private static func reader(
-        of id: SnapshotID, among snapshots: [(file: String, manifest: SnapshotManifest)], _ fileSystem: any FileSystem
+        of id: SnapshotID, among snapshots: [(file: String, manifest: SnapshotManifest)],
+        _ fileSystem: any StorageFileSystem
     ) throws -> any SnapshotReader {
         guard let found = snapshots.first(where: { $0.manifest.id == id }) else {
             throw RaftError(.storage, "there is no snapshot \(id) in this directory")

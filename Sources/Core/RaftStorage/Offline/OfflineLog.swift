@@ -17,17 +17,17 @@ public final class OfflineLog: LogStore {
     /// The first damage in this log, if there is any. Entries before it can still be read.
     public let damage: RaftError?
     private let recovery: LogRecovery
-    let fileSystem: any FileSystem
+    let fileSystem: any StorageFileSystem
     private let lock: DirectoryLock
 
     /// - Throws: `.wrongDirectory` when `path` is not a data directory, has a newer format, or is in use; `.corrupt`
     ///   when its identity file is damaged; `.storage`.
-    public convenience init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    public convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         try self.init(path, passesCoveredDamage: false, fileSystem: fileSystem)
     }
 
     /// - Parameter passesCoveredDamage: whether to begin after damage that a snapshot covers, as a start does.
-    package init(_ path: String, passesCoveredDamage: Bool, fileSystem: any FileSystem = POSIXFileSystem())
+    package init(_ path: String, passesCoveredDamage: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem())
         throws(RaftError)
     {
         let path = withoutTrailingSlashes(path)

@@ -33,7 +33,7 @@ public final class OfflineRecovery: Sendable {
     ///   superseded, or was already recovered from.
     public convenience init(
         data: String, comparing others: [String] = [], address: String? = nil,
-        fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
+        fileSystem: any StorageFileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
             .open(data, comparing: others, fileSystem: fileSystem), address: address, gap: nil,
@@ -44,7 +44,7 @@ public final class OfflineRecovery: Sendable {
     package convenience init(
         data: String, comparing others: [String], address: String?, acceptsLoss: Bool,
         succession: Succession = Succession(supersedesSource: true),
-        fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
+        fileSystem: any StorageFileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
             .open(
@@ -56,7 +56,7 @@ public final class OfflineRecovery: Sendable {
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
     package convenience init(
         data: String, comparing others: [String] = [], gap: UInt64, succession: Succession? = nil,
-        fileSystem: any FileSystem, using generator: inout some RandomNumberGenerator
+        fileSystem: any StorageFileSystem, using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
             .open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, succession,
@@ -153,7 +153,7 @@ public final class OfflineRecovery: Sendable {
     /// - Returns: whether `path` holds the result of a recovery from `data`.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)``.
     public static func finish(
-        data: String, into path: String, fileSystem: any FileSystem = POSIXFileSystem()
+        data: String, into path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
         try finish(data: data, into: path, isDrill: false, fileSystem: fileSystem)
     }
@@ -163,7 +163,7 @@ public final class OfflineRecovery: Sendable {
     ///   - wasEmpty: whether `path` is known to have been empty when this recovery began.
     package static func finish(
         data: String, into path: String, isDrill: Bool, wasEmpty: Bool = false,
-        fileSystem: any FileSystem = POSIXFileSystem()
+        fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
         let (data, path) = (withoutTrailingSlashes(data), withoutTrailingSlashes(path))
         guard case .ours(let old) = try DataDirectory.contents(of: data, fileSystem: fileSystem),
@@ -191,7 +191,7 @@ public final class OfflineRecovery: Sendable {
 
     /// Returns a snapshot in `path` that lists the old incarnation as removed, as every one after its recovery does.
     private static func snapshot(
-        in path: String, recoveredFrom old: Identity, _ fileSystem: any FileSystem
+        in path: String, recoveredFrom old: Identity, _ fileSystem: any StorageFileSystem
     ) throws(RaftError) -> SnapshotManifest? {
         guard try fileSystem.kind(of: path) == .directory, try fileSystem.kind(of: path + "/snapshots") == .directory
         else { return nil }
@@ -200,27 +200,9 @@ public final class OfflineRecovery: Sendable {
             .compactMap { try? $0.manifest.get() }.first { $0.configuration.removed.contains(removed) }
     }
 
-    /// Releases before 0.8.0 marked the old directory last, so they may have left a complete result and no mark.
-    ///
-    /// A finished recovery from a copy of `data` looks the same, but may have older data, or writes of its own.
-    private static func finishUnmarked(
-        _ data: String, into path: String, as incarnation: Incarnation, _ result: SnapshotManifest, wasEmpty: Bool,
-        _ fileSystem: any FileSystem
-    ) throws(RaftError) -> Bool {
-        // Release 0.7.0 has left this file until the mark was written.
-        let isAnnounced = try fileSystem.kind(of: path + "/retiring") != nil
-        guard wasEmpty || isAnnounced || isUnused(result, in: path, ofAllIn: data, fileSystem) else { return false }
-        let source = try OfflineLog(data, fileSystem: fileSystem)
-        defer { source.close() }
-        // Releases before 0.7.0 passed these on only after the new directory was complete.
-        try RevocationFile.pass(from: [data], to: path, fileSystem)
-        try EndMark(in: data, fileSystem: fileSystem).leave(recoveredInto: path, as: incarnation)
-        return true
-    }
-
     /// Whether no node has run on a result, and it begins exactly where a recovery of the present `data` would.
-    private static func isUnused(
-        _ result: SnapshotManifest, in path: String, ofAllIn data: String, _ fileSystem: any FileSystem
+    static func isUnused(
+        _ result: SnapshotManifest, in path: String, ofAllIn data: String, _ fileSystem: any StorageFileSystem
     ) -> Bool {
         guard (try? OfflineLog(path, fileSystem: fileSystem))?.last == .zero, let mark = result.bootstrap,
             let survivor = try? OfflineDirectory(data, fileSystem: fileSystem).survivor

@@ -8,7 +8,7 @@ public final class OfflineRestore: Sendable {
     public let plan: RestorePlan
     package let succession: Succession
     private let source: SavedSnapshot
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
 
     /// Reads the snapshot's manifest. Changes nothing.
     ///
@@ -18,7 +18,7 @@ public final class OfflineRestore: Sendable {
     ///   `RestorePlan.init(of:cluster:node:members:incarnation:attempt:)`.
     public convenience init(
         _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64 = 1,
-        fileSystem: any FileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
+        fileSystem: any StorageFileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
             file, cluster: cluster, node: node, members: members, attempt: attempt,
@@ -27,7 +27,7 @@ public final class OfflineRestore: Sendable {
 
     package init(
         _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64,
-        succession: Succession, fileSystem: any FileSystem = POSIXFileSystem(),
+        succession: Succession, fileSystem: any StorageFileSystem = POSIXFileSystem(),
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         self.succession = succession

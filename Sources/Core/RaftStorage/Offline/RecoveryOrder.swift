@@ -27,7 +27,7 @@ package struct RecoveryOrder {
     private let acceptsLoss: Bool
     package var succession = Succession(supersedesSource: true)
     private let directory: String
-    private let fileSystem: any FileSystem = POSIXFileSystem()
+    private let fileSystem: any StorageFileSystem = POSIXFileSystem()
     package var path: String { directory + ".recover" }
 
     package init(

@@ -28,7 +28,7 @@ struct RecoverySources: Sendable {
     /// - Parameter isDrill: whether a generation that has ended may be read.
     static func open(
         _ data: String, comparing paths: [String], acceptsLoss: Bool = false, isDrill: Bool = false,
-        fileSystem: any FileSystem
+        fileSystem: any StorageFileSystem
     ) throws(RaftError) -> RecoverySources {
         // The end of a generation matters more than any damage in it.
         if !isDrill { try checkHasNotEnded(withoutTrailingSlashes(data), fileSystem) }
@@ -64,12 +64,12 @@ struct RecoverySources: Sendable {
         return [source.path] + fellows.map(\.0.path)
     }
 
-    private static func checkHasNotEnded(_ path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+    private static func checkHasNotEnded(_ path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) {
         for path in withMember(path) { try EndMark(in: path, fileSystem: fileSystem).check() }
     }
 
     private static func read(
-        _ data: String, _ paths: [String], acceptsLoss: Bool, _ fileSystem: any FileSystem
+        _ data: String, _ paths: [String], acceptsLoss: Bool, _ fileSystem: any StorageFileSystem
     ) throws(RaftError) -> RecoverySources {
         if let refusal = ServingMarks(in: data, fileSystem: fileSystem).doubtAboutSnapshots {
             guard !paths.isEmpty else { throw refusal }
@@ -100,7 +100,7 @@ struct RecoverySources: Sendable {
     }
 
     /// A member that rejoins may have the only copy of acknowledged writes in its old data.
-    private static func checkNothingIsSetAside(in path: String, _ fileSystem: any FileSystem) throws(RaftError) {
+    private static func checkNothingIsSetAside(in path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) {
         func end(_ path: String) -> LogID? {
             guard let found = try? SalvagedDirectory(path, fileSystem: fileSystem) else { return nil }
             found.log.close()
@@ -116,7 +116,7 @@ struct RecoverySources: Sendable {
         )
     }
 
-    private init(whole data: String, _ paths: [String], _ fileSystem: any FileSystem) throws(RaftError) {
+    private init(whole data: String, _ paths: [String], _ fileSystem: any StorageFileSystem) throws(RaftError) {
         source = try OfflineDirectory(data, fileSystem: fileSystem)
         for path in paths { whole.append(try OfflineDirectory(path, fileSystem: fileSystem)) }
         (others, compared) = (whole.map(\.survivor), whole.map(\.log))
@@ -127,7 +127,7 @@ struct RecoverySources: Sendable {
         }
     }
 
-    private init(damaged data: String, _ paths: [String], _ fileSystem: any FileSystem) throws(RaftError) {
+    private init(damaged data: String, _ paths: [String], _ fileSystem: any StorageFileSystem) throws(RaftError) {
         let own = try SalvagedDirectory(data, fileSystem: fileSystem)
         var copies: [SalvagedDirectory] = []
         for path in paths { copies.append(try SalvagedDirectory(path, fileSystem: fileSystem)) }

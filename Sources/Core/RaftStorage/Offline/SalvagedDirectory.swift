@@ -29,7 +29,7 @@ struct SalvagedDirectory {
     var isOutvoted: Bool { ServingMarks(in: log.path, fileSystem: log.fileSystem).doubtAboutSnapshots != nil }
     var last: LogID { ends.first ?? .zero }
 
-    init(_ path: String, fileSystem: any FileSystem) throws(RaftError) {
+    init(_ path: String, fileSystem: any StorageFileSystem) throws(RaftError) {
         log = try OfflineLog(path, fileSystem: fileSystem)
         try log.identity.checkIsOfNode(log.path, advice: "Start the host, and use `raft group recover`.")
         let vote = log.path + "/vote"

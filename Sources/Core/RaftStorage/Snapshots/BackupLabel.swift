@@ -2,7 +2,7 @@ internal import Raft
 
 /// The time and the cluster of a backup, behind its snapshot. docs/reference/formats.md has the layout.
 ///
-/// It takes the place of the hash that `etcdctl snapshot save` appends, which every release since 0.3.0 skips.
+/// It takes the place of the hash that `etcdctl snapshot save` appends, which a reader skips.
 package struct BackupLabel: Hashable, Sendable {
     private static let (size, timeSize, nameSize) = (32, 5, 23)
     /// Release 0.4.0 wrote this title, the seconds as an i64 and 12 zeros, and no name.
@@ -34,7 +34,7 @@ package struct BackupLabel: Hashable, Sendable {
     }
 
     /// Nil if the file has no intact label.
-    static func of(_ file: any FileHandle) throws(RaftError) -> BackupLabel? {
+    static func of(_ file: any StorageFile) throws(RaftError) -> BackupLabel? {
         let end = try file.size()
         guard end % 512 == size else { return nil }
         let tail = try file.bytes((end - size)..<end)

@@ -3,7 +3,7 @@ internal import Raft
 /// The revocations that a member knew when it made a backup. They stand between the snapshot and its ``BackupLabel``.
 /// docs/reference/formats.md has the layout.
 ///
-/// Without revocations there is no such section, so that releases before 0.7.0 can read the backup.
+/// Without revocations there is no such section.
 package struct BackupRevocations: Hashable, Sendable {
     static let magic: UInt64 = 0x4F56_4552_5446_4152  // "RAFTREVO"
     private static let trailerSize = 20
@@ -44,7 +44,7 @@ package struct BackupRevocations: Hashable, Sendable {
     }
 
     /// The position of the section that ends at `end`. It is empty if the file has none.
-    static func range(in file: any FileHandle, endingAt end: Int) throws(RaftError) -> Range<Int> {
+    static func range(in file: any StorageFile, endingAt end: Int) throws(RaftError) -> Range<Int> {
         guard end >= trailerSize else { return end..<end }
         let tail = try file.bytes((end - 16)..<end)
         guard tail.count == 16, tail.withUnsafeBytes({ $0.word64(8) }) == magic else { return end..<end }

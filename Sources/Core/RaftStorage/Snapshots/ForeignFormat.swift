@@ -28,7 +28,7 @@ package enum ForeignFormat: Hashable, Sendable {
     }
 
     /// Nil also if the file cannot be read.
-    package init?(path: String, fileSystem: any FileSystem = POSIXFileSystem()) {
+    package init?(path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) {
         guard (try? fileSystem.kind(of: path)) == .file, let file = try? fileSystem.open(path, .read) else {
             return nil
         }

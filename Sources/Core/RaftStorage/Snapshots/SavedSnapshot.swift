@@ -17,7 +17,7 @@ public final class SavedSnapshot: Sendable {
 
     /// - Throws: `.corrupt` when the file is not a snapshot or is incomplete; `.storage`. The state's checksums are
     ///   verified only when it is read.
-    public init(_ path: String, fileSystem: any FileSystem = POSIXFileSystem()) throws(RaftError) {
+    public init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         switch try fileSystem.kind(of: path) {
         case nil: throw RaftError(.storage, "there is no file \(path); name one that `raft snapshot save` wrote")
         case .file: break
@@ -56,7 +56,7 @@ public final class SavedSnapshot: Sendable {
     /// - Throws: `.storage` when `path` already exists, when its directory does not, or when another process is writing
     ///   the same file.
     public static func write(
-        _ path: String, replacing: Bool, fileSystem: any FileSystem = POSIXFileSystem()
+        _ path: String, replacing: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
         try write(path, replacing: replacing, label: nil, fileSystem: fileSystem)
     }
@@ -64,7 +64,7 @@ public final class SavedSnapshot: Sendable {
     /// The same for a file that has a ``label`` and ``revocations()``.
     package static func write(
         _ path: String, replacing: Bool, label: BackupLabel?, revocations: BackupRevocations = BackupRevocations(),
-        fileSystem: any FileSystem = POSIXFileSystem()
+        fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotCopier {
         switch try fileSystem.kind(of: path) {
         case nil: break
@@ -123,7 +123,7 @@ package protocol SnapshotCopier: SnapshotWriter {
 }
 
 /// A file system with a single file that can only be written in order, from beginning to end.
-private final class ByteStream: FileSystem, FileHandle {
+private final class ByteStream: StorageFileSystem, StorageFile {
     let path = "the snapshot"
     let processID = 0
     private let take: @Sendable ([UInt8]) throws(RaftError) -> Void
@@ -145,7 +145,7 @@ private final class ByteStream: FileSystem, FileHandle {
     func tryLock() throws(RaftError) -> Bool { true }
     func close() {}
 
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle { self }
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile { self }
     func kind(of path: String) throws(RaftError) -> FileKind? { nil }
     func rename(_ path: String, to newPath: String) throws(RaftError) {}
     func remove(_ path: String) throws(RaftError) {}

@@ -13,7 +13,7 @@ public final class SnapshotDirectory: SnapshotStore {
     private let isMade: Locked<Bool>?
     private let copy: ManifestCopy?
 
-    private var fileSystem: any FileSystem { directory.fileSystem }
+    private var fileSystem: any StorageFileSystem { directory.fileSystem }
 
     /// - Parameter directory: is locked during every write, even if the directory object was closed earlier.
     public convenience init(directory: DataDirectory) { self.init(directory: directory, copiesManifest: false) }
@@ -196,7 +196,7 @@ extension SnapshotDirectory {
     /// - Returns: for each file its manifest, or the error that makes it unusable.
     /// - Throws: `.wrongDirectory` when the path is not a data directory; `.storage` when it cannot be read.
     public static func inspect(
-        _ directory: String, verifies: Bool, fileSystem: any FileSystem = POSIXFileSystem()
+        _ directory: String, verifies: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> [(path: String, manifest: Result<SnapshotManifest, RaftError>)] {
         let path = withoutTrailingSlashes(directory) + "/snapshots"
         guard try fileSystem.kind(of: path) == .directory else {
@@ -219,7 +219,8 @@ extension SnapshotDirectory {
     }
 
     /// Returns the last entry of the newest snapshot that fits and is intact. Changes nothing.
-    static func verified(in folder: String, _ fileSystem: any FileSystem, fits: (LogID) -> Bool) throws(RaftError)
+    static func verified(in folder: String, _ fileSystem: any StorageFileSystem, fits: (LogID) -> Bool)
+        throws(RaftError)
         -> LogID?
     {
         guard try fileSystem.kind(of: folder) == .directory else { return nil }
@@ -236,7 +237,7 @@ extension SnapshotDirectory {
     }
 
     static func inspect(
-        folder path: String, verifies: Bool, _ fileSystem: any FileSystem
+        folder path: String, verifies: Bool, _ fileSystem: any StorageFileSystem
     ) throws(RaftError) -> [(path: String, manifest: Result<SnapshotManifest, RaftError>)] {
         var found: [(path: String, manifest: Result<SnapshotManifest, RaftError>)] = []
         for name in try fileSystem.list(path).reversed() where name.hasSuffix(SnapshotFile.suffix) {

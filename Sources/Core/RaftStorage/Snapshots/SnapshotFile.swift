@@ -53,7 +53,7 @@ enum SnapshotFile {
 
     /// `etcdctl snapshot save` writes zeros up to a multiple of 512 bytes and a SHA-256 behind the snapshot. A
     /// ``BackupLabel`` has the same shape.
-    private static func sizeWithoutPadding(of file: any FileHandle) throws(RaftError) -> Int {
+    private static func sizeWithoutPadding(of file: any StorageFile) throws(RaftError) -> Int {
         let size = try file.size()
         guard size > 512, size % 512 == 32 else { return size }
         let tail = try file.bytes((size - 544)..<size)
@@ -63,14 +63,14 @@ enum SnapshotFile {
     }
 
     /// Where a backup has its ``BackupRevocations``. The snapshot ends before them.
-    static func revocationRange(in file: any FileHandle) throws(RaftError) -> Range<Int> {
+    static func revocationRange(in file: any StorageFile) throws(RaftError) -> Range<Int> {
         try BackupRevocations.range(in: file, endingAt: sizeWithoutPadding(of: file))
     }
 
     /// Reads the bytes of the manifest, and checks them and the file's header.
     ///
     /// - Parameter size: where the snapshot ends in the file.
-    private static func manifestBytes(in file: any FileHandle, size: Int) throws(RaftError) -> [UInt8] {
+    private static func manifestBytes(in file: any StorageFile, size: Int) throws(RaftError) -> [UInt8] {
         func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
         guard size >= headerSize + trailerSize else { throw damaged("the file has only \(size) bytes") }
         let head = try file.bytes(0..<headerSize)
@@ -97,7 +97,7 @@ enum SnapshotFile {
     ///
     /// - Parameter isNamed: whether the file must have the name that belongs to its manifest, as in a data directory.
     /// - Throws: `.corrupt` unless everything except the chunks is as it was written.
-    static func manifest(in file: any FileHandle, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
+    static func manifest(in file: any StorageFile, isNamed: Bool) throws(RaftError) -> SnapshotManifest {
         func damaged(_ reason: String) -> RaftError { RaftError(.corrupt, "\(file.path): \(reason)") }
         let size = isNamed ? try file.size() : try revocationRange(in: file).lowerBound
         let bytes = try manifestBytes(in: file, size: size)
@@ -122,7 +122,7 @@ enum SnapshotFile {
     /// Reads all of a backup, without decoding its manifest.
     ///
     /// - Throws: `.corrupt` unless every byte is as it was written; `.storage`.
-    static func verify(_ path: String, isCopyOf manifest: EncodedManifest, _ fileSystem: any FileSystem)
+    static func verify(_ path: String, isCopyOf manifest: EncodedManifest, _ fileSystem: any StorageFileSystem)
         throws(RaftError)
     {
         let file = try fileSystem.open(path, .read)
@@ -157,8 +157,8 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
     /// triple that amount.
     static let gatheredBytes = 128 << 20
 
-    private let file: any FileHandle
-    private let fileSystem: any FileSystem
+    private let file: any StorageFile
+    private let fileSystem: any StorageFileSystem
     private let directory: String
     /// Held until the writer is finished; nil outside of data directories.
     private let lock: DirectoryLock?
@@ -187,7 +187,7 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
     ///   - name: that of the complete file; nil for the one that belongs to its manifest.
     ///   - onCommit: gets nil after ``commit(copying:)``.
     init(
-        temporary: String, in directory: String, fileSystem: any FileSystem, lock: DirectoryLock? = nil,
+        temporary: String, in directory: String, fileSystem: any StorageFileSystem, lock: DirectoryLock? = nil,
         gathers: Int = 0, progress: Locked<UInt64>? = nil, isReadable: Bool = true, label: BackupLabel? = nil,
         revocations: BackupRevocations = BackupRevocations(),
         name: String? = nil,
@@ -310,10 +310,10 @@ final class SnapshotFileWriter: SnapshotCopier, @unchecked Sendable {
 /// Reads one complete snapshot.
 final class SnapshotFileReader: SnapshotReader {
     let manifest: SnapshotManifest
-    private let file: any FileHandle
+    private let file: any StorageFile
 
     /// - Throws: `.corrupt`, `.storage`.
-    init(_ path: String, isNamed: Bool = true, fileSystem: any FileSystem) throws(RaftError) {
+    init(_ path: String, isNamed: Bool = true, fileSystem: any StorageFileSystem) throws(RaftError) {
         file = try fileSystem.open(path, .read)
         manifest = try SnapshotFile.manifest(in: file, isNamed: isNamed)
     }
@@ -335,7 +335,7 @@ final class SnapshotFileReader: SnapshotReader {
 
 /// Reads the state and the revocations in a file, and checks them against their checksums.
 private struct SnapshotFileContents {
-    let file: any FileHandle
+    let file: any StorageFile
     /// The size of the state.
     let byteCount: UInt64
 

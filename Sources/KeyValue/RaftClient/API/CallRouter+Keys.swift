@@ -11,7 +11,7 @@ extension CallRouter {
     ) async throws(RaftClientError) -> Response {
         let begun = clock.now
         let lane = lane(forWrites: method)
-        if let lane, !lane.beginBypass(byteCount: byteCount, now: begun) {
+        if let lane, !lane.beginBypass(byteCount: byteCount) {
             let response = try await response(to: encode(nil), in: lane, begun: begun, timeout)
             return try Self.result(ofWrite: response, decode).get()
         }
@@ -27,7 +27,7 @@ extension CallRouter {
     ) {
         let begun = clock.now
         let lane = lane(forWrites: method)
-        guard let lane, !lane.beginBypass(byteCount: request.count, now: begun) else {
+        guard let lane, !lane.beginBypass(byteCount: request.count) else {
             return begin(
                 method, request, isRead: false, at: begun, bypassing: lane, timeout, completion, decode: decode)
         }

@@ -145,7 +145,7 @@ public final class KeyValueClient: ClusterAdministration {
         }
     }
 
-    /// Whether permissions apply. Every client may ask; a node of release 0.3.0 refuses.
+    /// Whether permissions apply. Every client may ask.
     package func enforcesPermissions(timeout: Duration? = nil) async throws(RaftClientError) -> Bool {
         try await router.call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
             try AccessStatusResponse(decoding: bytes).isEnforced
@@ -155,13 +155,7 @@ public final class KeyValueClient: ClusterAdministration {
     /// Changes the permissions of clients. Needs a certificate of role `admin`.
     package func changeAccess(_ change: AccessChange, timeout: Duration? = nil) async throws(RaftClientError) {
         let request = ChangeAccessRequest(change).encoded()
-        do throws(RaftClientError) {
-            try await router.call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
-        } catch {
-            // Release 0.3.0 gives a reason for every change that it can decode.
-            guard change.isNewInVersion4, error.code == .refused, error.reason == nil else { throw error }
-            throw RaftClientError(error.code, "\(error.message); update all members first")
-        }
+        try await router.call(ClientMethods.changeAccess, request, isRead: false, timeout) { _ in }
     }
 
     /// Raises the cluster's revision to `revision` if it is lower, and deletes the history before it.

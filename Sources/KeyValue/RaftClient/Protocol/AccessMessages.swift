@@ -13,8 +13,7 @@ package struct ReadAccessResponse: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         var writer = WireWriter()
-        writer.put(1, rules.withoutLimits.encoded())
-        if rules.hasLimits { writer.put(2, rules.encoded()) }
+        writer.put(1, rules.encoded())
         return writer.bytes
     }
 

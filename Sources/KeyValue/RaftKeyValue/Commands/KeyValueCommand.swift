@@ -29,6 +29,8 @@ public enum KeyValueCommand: Hashable, Sendable {
     /// - 4: a quota that counts the index and limits bursts of history, limits and sessions of users, and role names
     ///   such as `team:shop`.
     package static let newestVersion: UInt32 = 4
+    /// The version that every member can apply, so that a leader raises a cluster to it with its first entry.
+    package static let lowestVersion: UInt32 = 4
     /// The first version with ``StoreCommand/request(_:_:)``, permissions and raised revisions.
     package static let versionOfRequests: UInt32 = 3
     /// The first version with unbounded transactions.

@@ -54,8 +54,6 @@ enum KeyValueRecord {
     private static let earlierHeaders = ["RAFTKV01", "RAFTKV02"].map { Array($0.utf8) }
     private static let keyHeadSize = 41
     private static let referenceHeadSize = 17
-    /// The first application version that reads ``reference(_:revision:valueCount:)``.
-    static let versionOfReferences: UInt32 = 2
 
     /// Appends the last revision whose history is deleted.
     static func append(compacted revision: UInt64, to bytes: inout [UInt8]) {

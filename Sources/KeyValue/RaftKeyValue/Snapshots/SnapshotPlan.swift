@@ -35,8 +35,7 @@ final class SnapshotPlan: @unchecked Sendable {
     }
 
     init(
-        _ source: Transaction.Source, _ head: StateHead, _ list: Spool, _ takeover: StateTakeover?,
-        refersToHistory: Bool
+        _ source: Transaction.Source, _ head: StateHead, _ list: Spool, _ takeover: StateTakeover?
     ) {
         self.source = source
         (compacted, remembered, sum) = (head.compacted, head.remembered, head.sum)
@@ -47,7 +46,7 @@ final class SnapshotPlan: @unchecked Sendable {
         KeyValueRecord.append(settingsOf: head, offset: self.takeover?.offset ?? head.offset, to: &settings)
         if !settings.isEmpty { upcoming = [.records(settings)] }
         // A new cluster gets no history.
-        self.refersToHistory = refersToHistory && takeover == nil
+        refersToHistory = takeover == nil
     }
 
     // MARK: Listing

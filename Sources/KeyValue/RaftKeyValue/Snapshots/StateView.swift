@@ -48,13 +48,11 @@ final class StateView: Sendable {
     /// - Parameters:
     ///   - transaction: a read transaction. The view takes ownership of it.
     ///   - takeover: set if a new cluster will begin with this snapshot.
-    ///   - refersToHistory: whether a value that the history holds is left out of its key's record.
     init(
-        _ transaction: Transaction, _ head: StateHead, directory: String, _ takeover: StateTakeover?,
-        refersToHistory: Bool
+        _ transaction: Transaction, _ head: StateHead, directory: String, _ takeover: StateTakeover?
     ) {
         let plan = SnapshotPlan(
-            transaction.source, head, Spool(directory: directory), takeover, refersToHistory: refersToHistory)
+            transaction.source, head, Spool(directory: directory), takeover)
         live = Live(.open(transaction, plan))
     }
 

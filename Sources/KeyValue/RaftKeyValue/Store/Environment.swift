@@ -296,9 +296,9 @@ final class Environment {
     }
 
     /// Creates a view of the current state for a snapshot.
-    func makeView(directory: String, _ takeover: StateTakeover?, refersToHistory: Bool) throws -> StateView {
+    func makeView(directory: String, _ takeover: StateTakeover?) throws -> StateView {
         view?.detach()
-        let made = StateView(try beginView(), head, directory: directory, takeover, refersToHistory: refersToHistory)
+        let made = StateView(try beginView(), head, directory: directory, takeover)
         view = made.live
         return made
     }

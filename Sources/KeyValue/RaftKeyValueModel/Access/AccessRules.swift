@@ -52,13 +52,6 @@ package struct AccessRules: Hashable, Sendable {
 
     package var hasLimits: Bool { users.values.contains { !$0.limits.isEmpty } }
 
-    /// The rules that release 0.3.0 can read.
-    package var withoutLimits: AccessRules {
-        var rules = self
-        for name in users.keys { rules.users[name]?.limits = [:] }
-        return rules
-    }
-
     /// What a user may do while the rules are enforced.
     package func rights(of name: String) -> KeyRights {
         var rights = KeyRights(user: name)

@@ -94,17 +94,16 @@ extension EtcdTransaction {
 }
 
 extension NestedTransaction {
-    /// - Parameter isSigned: whether leases are ordered as in etcd, which older members cannot do.
-    init(_ transaction: EtcdTransaction, isSigned: Bool) {
+    init(_ transaction: EtcdTransaction) {
         self.init(
-            if: transaction.comparisons.map { Condition($0, isSigned: isSigned) },
-            then: transaction.success.map { Step($0, isSigned: isSigned) },
-            else: transaction.failure.map { Step($0, isSigned: isSigned) })
+            if: transaction.comparisons.map { Condition($0) },
+            then: transaction.success.map { Step($0) },
+            else: transaction.failure.map { Step($0) })
     }
 }
 
 extension NestedTransaction.Condition {
-    fileprivate init(_ comparison: EtcdComparison, isSigned: Bool) {
+    fileprivate init(_ comparison: EtcdComparison) {
         let keys = KeyRange(comparison.keys)
         let relation: KeyValueTransaction.Comparison.Relation =
             switch comparison.relation {
@@ -117,7 +116,7 @@ extension NestedTransaction.Condition {
         case .value(let value): self.init(keys, .value(value), relation)
         case .lease(let id):
             self.init(keys, .lease(UInt64(bitPattern: id)), relation)
-            self.isSigned = isSigned
+            isSigned = true
         case .version(let number): self.init(keys, relation, number) { .version($0) }
         case .createRevision(let number): self.init(keys, relation, number) { .created($0) }
         case .modRevision(let number): self.init(keys, relation, number) { .revision($0) }
@@ -138,7 +137,7 @@ extension NestedTransaction.Condition {
 }
 
 extension NestedTransaction.Step {
-    fileprivate init(_ operation: EtcdOperation, isSigned: Bool) {
+    fileprivate init(_ operation: EtcdOperation) {
         switch operation {
         case .range(let request): self = .read(KeyQuery(request))
         case .put(let request):
@@ -146,7 +145,7 @@ extension NestedTransaction.Step {
                 request.key, request.keepsValue ? nil : request.value, lease: UInt64(bitPattern: request.lease),
                 keepsLease: request.keepsLease, returnsPrevious: request.wantsPrevious)
         case .delete(let request): self = .delete(KeyRange(request.keys), returnsPrevious: request.wantsPrevious)
-        case .transaction(let inner): self = .transaction(NestedTransaction(inner, isSigned: isSigned))
+        case .transaction(let inner): self = .transaction(NestedTransaction(inner))
         }
     }
 }

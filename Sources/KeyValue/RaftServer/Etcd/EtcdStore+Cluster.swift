@@ -70,11 +70,7 @@ extension EtcdStore {
     ) {
         let order = ChangeMembershipRequest(.membership(request)).encoded()
         callLeader(ClientMethods.changeMembership, order, caller, leader) { result in
-            answer(
-                result.map { _ in }.mapError { status in
-                    // A leader of an older release does not accept forwarded changes.
-                    status.code == .unimplemented ? EtcdError.notLeader : RPCStatus(etcd: status)
-                })
+            answer(result.map { _ in }.mapError { RPCStatus(etcd: $0) })
         }
     }
 

@@ -27,9 +27,7 @@ extension EtcdStore {
     func deleteRange(
         _ request: EtcdDeleteRequest, for caller: EtcdCaller, answer: @escaping Answer<EtcdDeleteResponse>
     ) {
-        if case .single(let key) = request.keys, !request.wantsPrevious, KeyValueLimits.refusal(key: key) == nil,
-            version >= KeyValueCommand.versionOfRequests
-        {
+        if case .single(let key) = request.keys, !request.wantsPrevious, KeyValueLimits.refusal(key: key) == nil {
             return propose(.delete(key: key), ClientMethods.delete, caller, answer) { applied in
                 switch applied.output {
                 case .done: EtcdDeleteResponse(revision: applied.revision, count: 1)
@@ -50,9 +48,7 @@ extension EtcdStore {
     func transact(
         _ request: EtcdTransaction, for caller: EtcdCaller, answer: @escaping Answer<EtcdTransactionResponse>
     ) {
-        let version = version
-        let transaction = NestedTransaction(
-            request, isSigned: version >= KeyValueCommand.versionOfRequests || request.isReadOnly)
+        let transaction = NestedTransaction(request)
         guard !transaction.isReadOnly else {
             let consistency: ReadConsistency = request.isSerializable ? .local : .linearizable
             return read(consistency, caller, at: transaction.earliestRevision, answer) { state, size in
@@ -63,11 +59,7 @@ extension EtcdStore {
             }
         }
         guard request.largestValueBytes <= maximumValueBytes else { return answer(.failure(EtcdError.requestTooLarge)) }
-        // Without requests, only the nested form tells the revision of a transaction that changes nothing.
-        let form =
-            (1..<KeyValueCommand.versionOfRequests).contains(version)
-            ? TransactionForm(nested: transaction)
-            : TransactionForm(KeyValueTransaction(transaction), after: 0, on: node)
+        let form = TransactionForm(proposing: KeyValueTransaction(transaction), after: 0)
         if let reason = KeyValueLimits.refusal(form.command) {
             return answer(.failure(RPCStatus(etcd: RefusalReason(decoding: reason))))
         }
@@ -102,9 +94,6 @@ extension EtcdStore {
     }
 
     // MARK: Proposing
-
-    /// The version of the commands that every member knows.
-    private var version: UInt32 { node.withStatus { $0.applicationVersion } }
 
     /// The output of a command that this node has applied, with the revisions of the last change before and after it.
     struct Applied {
@@ -190,7 +179,8 @@ extension EtcdStore {
         let isLocal = !write.mustForward && node.withStatus { $0.role == .leader }
         let forwarding: Forwarding =
             isLocal ? .never : .toLeader(for: forwardedCaller(write.caller.principal, write.method))
-        node.propose(command(for: write), forwarding: forwarding, within: timeout) { [self] result in
+        node.propose(command(for: write), options: ProposalOptions(timeout: timeout, forwarding: forwarding)) {
+            [self] result in
             done?()
             switch result {
             case .failure(let error):
@@ -214,7 +204,7 @@ extension EtcdStore {
             return write.command.by(.user(write.caller.principal.name))
         }
         if case .put = write.command { return write.command }
-        return version >= KeyValueCommand.versionOfRequests ? write.command.by(.unnamed) : write.command
+        return write.command.by(.unnamed)
     }
 
     private func finish<Value>(_ write: Write<Value>, _ whole: StoreOutput, in reply: CommandReply? = nil) {

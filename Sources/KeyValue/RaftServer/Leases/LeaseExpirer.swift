@@ -183,6 +183,7 @@ final class LeaseExpirer: Sendable {
     /// Proposes the end of expired leases. Call it every ``tick``.
     func check() {
         let (term, status, now) = (term, node.status, now())
+        // A leader of 0.8.0 that is held at a lower version logs no renewals.
         let isCounted = status.leader != nil && status.applicationVersion >= KeyValueCommand.versionOfRenewals
         rules.withLock { rules in
             rules.clock.see(leaderOf: isCounted ? status.currentTerm.rawValue : nil, now: now)
@@ -217,7 +218,7 @@ final class LeaseExpirer: Sendable {
                     idle: { idle[$0] })
                 return (ending, rules.checkpoint(leases, now: now()) { terms[$0] }, rules.nextID != 0)
             }
-            if !times.isEmpty, node.status.applicationVersion >= LeaseCheckpoint.version {
+            if !times.isEmpty {
                 let command = KeyValueCommand(.checkpointLeases(LeaseCheckpoint(at: index, idleMilliseconds: times)))
                 node.proposeOwn(command, published, options: ProposalOptions(term: term))
             }
@@ -264,8 +265,6 @@ final class LeaseExpirer: Sendable {
         of id: UInt64, in term: Term, within timeout: Duration?,
         _ completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
     ) {
-        let version = node.withStatus { $0.configuration?.policy.applicationVersion } ?? 0
-        guard version >= KeyValueCommand.versionOfRenewals else { return completion(.success(())) }
         let options = ProposalOptions(timeout: timeout ?? .seconds(5), term: term)
         node.proposeOwn(.renewal(of: id), published, options: options) { [self] result in
             guard case .failure(let error) = result else {

@@ -10,7 +10,7 @@ extension ClientService {
         let request = try TxnRequest(decoding: call.request)
         let transaction = request.transaction
         try check(transaction)
-        let form = TransactionForm(transaction, after: newest.revision(of: node), on: node)
+        let form = TransactionForm(proposing: transaction, after: newest.revision(of: node))
         guard !transaction.isReadOnly else {
             return read(.linearizable, call, at: transaction.nested?.earliestRevision) { state in
                 try state.rights(of: call.principal)?.check(transaction.asNested)

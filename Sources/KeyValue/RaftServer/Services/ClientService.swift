@@ -454,7 +454,7 @@ final class ClientService: Sendable {
                         return self.fail(call, for: objection)
                     }
                     // Another attempt may be applied or on its way, so only the session can answer.
-                    if self.screen.knowsTenants { command = KeyValueCommand(.refuse(reason.encoded)) }
+                    command = KeyValueCommand(.refuse(reason.encoded))
                 }
                 self.submit(command, context.after(waited), isNamed: namesCaller || self.published.isEnforced, encode)
             }

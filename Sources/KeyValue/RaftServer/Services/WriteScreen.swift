@@ -19,9 +19,6 @@ struct WriteScreen: Sendable {
     let published: PublishedState
     let now: @Sendable () -> Duration
 
-    /// Whether every member knows sessions with owners, and ``StoreCommand/refuse(_:)``.
-    var knowsTenants: Bool { node.withStatus { $0.applicationVersion } >= KeyValueCommand.versionOfTenants }
-
     func check(_ command: KeyValueCommand, by user: String, within timeout: Duration?, _ done: @escaping Completion) {
         let command = StoreCommand(command)
         guard published.mayRefuse(command, by: user) else { return done(nil, .zero) }
@@ -36,7 +33,7 @@ struct WriteScreen: Sendable {
 
     /// The owner of a session that a user registers.
     func owner(_ user: String) -> SessionOwner? {
-        guard let rights = published.policy.rights(of: user), knowsTenants else { return nil }
+        guard let rights = published.policy.rights(of: user) else { return nil }
         return SessionOwner(user, maximumCount: UInt32(clamping: rights.limits[.sessions] ?? .max))
     }
 
@@ -49,7 +46,6 @@ struct WriteScreen: Sendable {
         if let owner = node.sessions.owners[session] {
             return owner == user ? nil : .refused(.denied(AccessDenied(user, "use a session of another user")))
         }
-        guard knowsTenants || rights.writesNothing else { return nil }
         let reason =
             "session \(session) has ended, or belongs to no user. This attempt was not applied, but an earlier one may have been. Register a new session"
         return .failed(RaftError(.sessionExpired, reason, outcome: .unknown))

@@ -109,6 +109,7 @@ public final class NodeService: Sendable {
         var settings = wanted
         settings.node.replacesOutvotedState = true
         settings.node.applicationVersion = KeyValueCommand.newestVersion
+        settings.node.environment.lowestVersions.application = KeyValueCommand.lowestVersion
         // Twice the amount that may be in flight to a follower. For followers further behind, entries are read from the
         // log files, or the page cache.
         settings.node.maximumTailBytes = 8 << 20

@@ -41,11 +41,9 @@ struct SpaceRules {
         _ usage: StateUsage, own: MemberQuota?, isChosen: Bool, isLeader: Bool, voters: [NodeID],
         returning: [NodeID] = []
     ) -> MemberQuota? {
-        // A leader of release 0.3.0 leaves the quota of a learner, so that takes it back itself.
-        let gone = usage.quotas.first {
-            !(voters + returning).contains(NodeID($0.member)) && (isLeader || $0.member == own?.member)
+        if isLeader, let gone = usage.quotas.first(where: { !(voters + returning).contains(NodeID($0.member)) }) {
+            return MemberQuota(member: gone.member, byteCount: 0)
         }
-        if let gone { return MemberQuota(member: gone.member, byteCount: 0) }
         guard let own, voters.contains(NodeID(own.member)) else { return nil }
         guard let known = usage.quotas.first(where: { $0.member == own.member }) else {
             let isLarge = usage.byteCount + usage.historyBytes >= earlyBytes

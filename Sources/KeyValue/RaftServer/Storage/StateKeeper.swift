@@ -120,10 +120,9 @@ final class StateKeeper: Sendable {
             logger.notice("the keys and values are below the quota again")
         }
         let quota = disk.map { disk in
-            let hasBudgets = status.applicationVersion >= KeyValueCommand.versionOfBudgets
-            return MemberQuota(
+            MemberQuota(
                 member: status.id.rawValue, byteCount: UInt64(chosenQuota ?? disk.quota),
-                historyBytes: hasBudgets ? UInt64(max(disk.clientHistoryBytes, chosenHistoryBytes)) : 0)
+                historyBytes: UInt64(max(disk.clientHistoryBytes, chosenHistoryBytes)))
         }
         announce(usage, own: quota, status, published)
     }
@@ -160,7 +159,7 @@ final class StateKeeper: Sendable {
 
     private func announce(_ usage: StateUsage, own: MemberQuota?, _ status: NodeStatus, _ published: PublishedState) {
         // A state that is behind may lack a quota that the log has.
-        guard status.applicationVersion >= KeyValueCommand.versionOfQuotas, status.leader != nil,
+        guard status.leader != nil,
             status.lastApplied >= status.configurationID.index, let configuration = status.configuration,
             let quota = SpaceRules.announcement(
                 usage, own: own, isChosen: chosenQuota != nil, isLeader: status.role == .leader,
@@ -180,7 +179,7 @@ final class StateKeeper: Sendable {
     }
 }
 
-/// Refuses the quotas of learners, which release 0.3.0 announces. It exists before the node does.
+/// Refuses the quota of a member that has lost its vote. It exists before the node does.
 final class QuotaGate: Sendable {
     private struct State {
         weak var node: RaftNode<KeyValueMachine>?

@@ -128,7 +128,7 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// ```
     ///
     /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
-    /// that again. Outside a message's `apply` it does nothing. Below cluster version 5, the key is stored all the same.
+    /// that again. Outside a message's `apply` it does nothing.
     ///
     /// A refusal is not final if an earlier attempt with that key got no answer. That attempt may still arrive, and be
     /// applied.

@@ -44,13 +44,6 @@ extension ActorGroup {
             return limits
         }
 
-        /// Orders the effects of one call in the entries of ``ClusterVersion/unorderedEffects``.
-        var rank: [UInt8] {
-            let coded: any Encodable = value
-            let key = try? CodedValue.sortKey(of: coded)
-            return key ?? []
-        }
-
         /// Names the effect in the whole service; an ``EffectID`` is unique only in its group.
         package func key(_ effect: EffectID) -> String { "\(Service.groupIndex(of: kind, id)).\(effect)" }
     }

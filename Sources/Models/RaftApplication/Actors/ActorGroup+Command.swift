@@ -29,7 +29,6 @@ extension ActorGroup {
         }
 
         public var requiredVersion: UInt32 { message.requiredVersion }
-        public var requiredFeature: CommandFeature? { key == nil ? nil : .idempotencyKey }
         public var description: String { "\(message) to \(kind.name) \(id.debugDescription)" }
 
         package func isAllowed(for caller: String) -> Bool {

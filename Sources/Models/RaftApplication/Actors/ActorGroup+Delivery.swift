@@ -56,8 +56,6 @@ extension AddressedMessage {
     }
 }
 
-// What becomes a part of the state must not depend on the cluster's version. Every release with actors reads `Data` as bytes.
-
 extension CodedValue {
     /// The error of an encoder may have another text on each replica.
     fileprivate static func withoutErrorText(_ bytes: [UInt8]) -> [UInt8] {
@@ -68,7 +66,7 @@ extension CodedValue {
 extension ActorMessage {
     var stableBytes: [UInt8] {
         var bytes: [UInt8] = []
-        DataForm.$allowsBytes.withValue(.always) { CodedValue.command(self, into: &bytes) }
+        CodedValue.command(self, into: &bytes)
         return CodedValue.withoutErrorText(bytes)
     }
 }
@@ -76,7 +74,7 @@ extension ActorMessage {
 extension ActorHandler.Reply {
     var stableBytes: [UInt8] {
         var bytes: [UInt8] = []
-        DataForm.$allowsBytes.withValue(.always) { encode(into: &bytes) }
+        encode(into: &bytes)
         return CodedValue.withoutErrorText(bytes)
     }
 }

@@ -26,9 +26,9 @@ package struct ActorReport: Codable, Equatable, Sendable {
     /// The host that leads the actor's group.
     package var host: UInt64
     package var exists: Bool
-    /// As JSON.
+    /// As readable JSON, except from a host of 0.8.0.
     package var state: String?
-    /// In the readable style, like each `readableValue`. Nil if there is no room for it, or the host runs 0.5.0.
+    /// Only from a host of 0.8.0, if there is room for it.
     package var readableState: String?
     /// Why the state of an actor that exists is not shown.
     package var problem: String?
@@ -47,12 +47,9 @@ extension ActorReport {
             if exists { problem = "its saved form cannot be decoded" }
             return
         }
-        do { self.state = try CodedValue.json(state, maximumBytes: Self.maximumStateBytes) } catch {
+        do { self.state = try CodedValue.json(state, style: .readable, maximumBytes: Self.maximumStateBytes) } catch {
             problem = error.message.cut(toBytes: 1000)
         }
-        guard let coded = self.state else { return }
-        let room = Self.maximumStateBytes - coded.utf8.count
-        readableState = try? CodedValue.json(state, style: .readable, maximumBytes: room)
     }
 
     /// Runs the program's code.

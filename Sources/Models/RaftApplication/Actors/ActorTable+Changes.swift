@@ -149,7 +149,7 @@ extension ActorTable {
             }
         }
         for effect in requests.effects { outer.request(.init(kind: target.kind, id: id.text, value: effect)) }
-        if requests.effects.count > 1, outer.clusterVersion == .unorderedEffects {
+        if requests.effects.count > 1, outer.earlier.sortsEffects {
             outer.effects.sortLast(requests.effects.count, by: \.rank)
         }
         let (stamp, version) = (outer.stamp, outer.version)

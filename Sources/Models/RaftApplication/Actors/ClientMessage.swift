@@ -18,7 +18,7 @@ package struct ClientMessage: Sendable {
 
         var bytes: [UInt8] = []
         MessageHead.put(kind: kind.nameBytes, id: id, name: handler.nameBytes, key: checkedKey, into: &bytes)
-        DataForm.$allowsBytes.withValue(.always) { CodedValue.command(message, into: &bytes) }
+        CodedValue.command(message, into: &bytes)
         self.bytes = bytes
         self.handler = handler
     }

@@ -19,14 +19,6 @@ extension ActorGroup {
     }
 }
 
-extension ApplicationContext {
-    /// In older versions only a message frees expired keys, so a group that refused all would stay full for good.
-    fileprivate func needsMessageToFreeKeys(at time: LeaderTime) -> Bool {
-        guard clusterVersion < .upkeepOfKeys, let expiry = keys.log.nextExpiry else { return false }
-        return expiry + .seconds(10) <= time
-    }
-}
-
 extension ApplicationNode {
     /// Finds the demand of each command. The read is linearizable, so it sees what earlier leaders have applied.
     ///
@@ -36,15 +28,12 @@ extension ApplicationNode {
         completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
     ) {
         guard let actors = Machine.actorHooks else { return completion(.success(commands.map { _ in .change })) }
-        raft.look(.linearizable, timeout: timeout) { [raft, clock] machine in
+        raft.look(.linearizable, timeout: timeout) { [raft] machine in
             let application = machine.application
             let context = machine.context
-            var demands = commands.map { actors.demand(application, $0, caller, context) }
-            if context.needsMessageToFreeKeys(at: clock.read().time), let first = demands.firstIndex(of: .creation) {
-                demands[first] = .change
-            }
+            let demands = commands.map { actors.demand(application, $0, caller, context) }
             // A message that was applied may have removed its actor.
-            raft.findRepetitions(among: sessions) { [demands] repetitions in
+            raft.findRepetitions(among: sessions) { repetitions in
                 completion(.success(zip(repetitions, demands).map { $0 ? .repetition : $1 }))
             }
         } failure: {

@@ -52,15 +52,9 @@ struct AddressedMessage: Sendable {
     }
 
     /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because messages do not ask that.
-    func hold(in traps: ReplicaTraps?) -> (refusal: RaftError, isOfDecoding: Bool)? {
+    func hold(in traps: ReplicaTraps?) -> RaftError? {
         guard let traps, traps.isHolding else { return nil }
-        if let refusal = traps.refusal(of: decodingSubject) { return (refusal, true) }
-        return traps.refusal(of: subject, ignoresHangs: true).map { ($0, false) }
-    }
-
-    /// Whether its name is held for all actors.
-    func isHeldByName(in traps: ReplicaTraps?) -> Bool {
-        traps?.refusal(of: TrapSubject(.command, name: subject.family, because: ""), ignoresHangs: true) != nil
+        return traps.refusal(of: decodingSubject) ?? traps.refusal(of: subject, ignoresHangs: true)
     }
 
     func returned(because reason: String) -> AddressedMessage {

@@ -30,7 +30,6 @@ struct BatchAdmission<Machine: Application>: Sendable {
         /// The group's version of the service.
         let version: UInt32
         let node: RaftNode<HostedApplication<Machine>>
-        let logsMessages: Bool
         let parking: ParkingUsage.Excess?
         let traps: ReplicaTraps?
         let loop: any Loop
@@ -70,7 +69,6 @@ struct BatchAdmission<Machine: Application>: Sendable {
         let level = pressure.level
         let conditions = Conditions(
             version: inForce, node: node,
-            logsMessages: node.withStatus { $0.clusterVersion >= .loggedMessages },
             parking: level?.parking, traps: node.traps, loop: node.loop,
             deadline: node.loop.now + HangWatch.interval,
             slowMessages: slowMessages.withLock { $0 })
@@ -102,31 +100,17 @@ struct BatchAdmission<Machine: Application>: Sendable {
         guard case .delivery(var delivery) = try DeliveryEntry(command: entry[...]) else {
             throw RaftError(.corrupt, "a batch holds an entry that is no message")
         }
-        var message = try AddressedMessage(decoding: delivery.message)
-        if !conditions.logsMessages, !delivery.isParked, !message.history.isEmpty {
-            return try decide(on: SplitDelivery(entry).entry, conditions)
-        }
+        let message = try AddressedMessage(decoding: delivery.message)
         // Replies and returned messages are no new work, and are parked beyond the limit.
         if delivery.refusal == nil, message.purpose == .message, !delivery.isParked {
             delivery.refusal = conditions.parking?.refusal(ofWorkFor: message.receiver)
         }
         if delivery.refusal == nil, let hold = message.hold(in: conditions.traps) {
             // Its decoder is slow at another member, and may still return.
-            guard hold.refusal.code != .unavailable else { return .notYet(hold.refusal) }
-            guard !delivery.isParked else { return .notYet(hold.refusal) }
-            // The group cannot park the message. Returning all messages of this name would lose those whose senders do not
-            // implement `undelivered`.
-            if !conditions.logsMessages, message.isHeldByName(in: conditions.traps) {
-                let text = "\(hold.refusal.message). Below cluster version 5, all later messages wait with it"
-                return .notYet(RaftError(.unsupportedByMembers, text))
-            }
-            delivery.refusal = hold.refusal.message
+            guard hold.code != .unavailable else { return .notYet(hold) }
+            guard !delivery.isParked else { return .notYet(hold) }
+            delivery.refusal = hold.message
             delivery.isHeld = true
-            // The sender would run the same decoder on what comes back.
-            if !conditions.logsMessages, hold.isOfDecoding, message.purpose == .message {
-                message.body = []
-                delivery.message = message.encoded[...]
-            }
         }
         var check = Check(requiredVersion: message.requiredVersion, refusal: delivery.refusal)
         if check.requiredVersion <= conditions.version, check.refusal == nil {

@@ -27,7 +27,6 @@ enum DeliveryEntry: Sendable {
     case retry
     /// Gives them up.
     case drop
-    // These need cluster version 5.
     case record(MessageRecord)
     case order(ParkingOrder)
 

@@ -87,6 +87,6 @@ final class MessageApplier<Machine: Application>: Sendable {
 
 extension ApplicationContext {
     var stamp: MessageStore.Stamp {
-        MessageStore.Stamp(id: entry, time: now, logsMessages: clusterVersion >= .loggedMessages)
+        MessageStore.Stamp(id: entry, time: now, logsMessages: !earlier.sendsUnloggedMessages)
     }
 }

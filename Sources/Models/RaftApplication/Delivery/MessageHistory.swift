@@ -1,6 +1,6 @@
 internal import Raft
 
-/// What a message between actors says about earlier messages. Groups write it from cluster version 5 on.
+/// What a message between actors says about earlier messages.
 ///
 /// It follows the other fields of an ``AddressedMessage``, so that it can be removed for a group with an earlier version.
 ///

@@ -54,10 +54,8 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
         }
         guard !mustWait else { return }
         // A message is admitted only if every replica can decode it.
-        var admitted = Result<[EncodedCommand], any Error>.success([])
-        node.codingCommands { admitted = Result { try admission.admit(batch.prefix(batchLimit.limit), at: node) } }
         var commands: [EncodedCommand]
-        do { commands = try admitted.get() } catch {
+        do { commands = try admission.admit(batch.prefix(batchLimit.limit), at: node) } catch {
             return done(.failure(RaftError(error, or: .corrupt)))
         }
         let spans = node.settings.tracer.map { DeliverySpans(of: batch, as: &commands, $0, on: node.settings.id) }

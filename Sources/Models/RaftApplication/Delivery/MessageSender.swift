@@ -113,7 +113,7 @@ final class MessageSender<Machine: Application>: Sendable {
         ) { parked in
             // A decoder that is only slow may return without a change of the holds, so such a message is tried again.
             guard let hold = parked.message?.hold(in: traps) else { return false }
-            return hold.refusal.code != .unavailable
+            return hold.code != .unavailable
         }
         guard let step = withRules(of: term, { $0.redelivery.step(parked, conditions) }) else { return }
         if let wake = step.wake {

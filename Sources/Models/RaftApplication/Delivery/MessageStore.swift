@@ -1,11 +1,6 @@
 internal import DequeModule
 internal import Raft
 
-extension ClusterVersion {
-    /// Messages between actors enter the sender's log, have a history, and are parked instead of returned or dropped.
-    static let loggedMessages = idempotencyKeys
-}
-
 /// The replicated part of the messages between actors: the messages that a group has sent and that are not known to have
 /// arrived, how far each sender's messages have arrived, and those that are parked.
 /// See docs/internals/safety/delivery.md.
@@ -14,8 +9,8 @@ struct MessageStore: Sendable {
     struct Stamp {
         let id: LogID
         let time: LeaderTime
-        /// Whether the group has ``ClusterVersion/loggedMessages``.
-        var logsMessages = false
+        /// False for an entry with ``EarlierRules/sendsUnloggedMessages``.
+        var logsMessages = true
     }
 
     /// A route with this backlog takes no new messages. It still takes replies and returned messages, which cannot be sent
@@ -30,7 +25,7 @@ struct MessageStore: Sendable {
     private var inOutboxes = MessageLoad()
     private(set) var unlogged = UnloggedMessages()
     var parked = ParkedMessages()
-    private(set) var held = KeptReplies()
+    var held = KeptReplies()
     /// The version of the service at the first message. A group with an earlier one may have members that know no messages.
     private var firstVersion: UInt32?
 
@@ -41,7 +36,7 @@ struct MessageStore: Sendable {
     /// Whoever applies the entries takes and reports them.
     var mismatches: [MessageRecord.Mismatch] = []
 
-    var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty && hasReleasedForm }
+    var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty && hasShortForm }
     /// The messages that the group has sent, and that are not known to have arrived.
     var waitingCount: Int { inOutboxes.count + unlogged.size.count }
     /// All messages that it stores.
@@ -66,9 +61,7 @@ struct MessageStore: Sendable {
             return sendBack(message, because: reason, on: home, in: entry)
         }
         // A logged message meets the limit when its record is applied.
-        if !entry.logsMessages,
-            let reason = outboxes[route]?.refusal(of: message.sender, countsReturned: true) ?? held.refusal(of: message)
-        {
+        if !entry.logsMessages, let reason = refusal(ofUnlogged: message, on: route) {
             return sendBack(message, because: reason, on: home, in: entry)
         }
         var message = message
@@ -81,8 +74,7 @@ struct MessageStore: Sendable {
     mutating func sendBack(_ message: AddressedMessage, because reason: String, on route: MessageRoute, in entry: Stamp)
     {
         if !entry.logsMessages {
-            noteReturn(of: message.text, because: reason)
-            if message.purpose != .returned { enqueue(message.returned(because: reason), on: route, in: entry) }
+            sendBack(unlogged: message, because: reason, on: route, in: entry)
         } else if message.purpose == .returned {
             park(message, as: .undelivered, because: reason, in: entry)
         } else {
@@ -92,8 +84,8 @@ struct MessageStore: Sendable {
 
     /// Puts a message on its way, without any check.
     mutating func enqueue(_ message: AddressedMessage, on route: MessageRoute, in entry: Stamp) {
-        guard !entry.logsMessages else { return unlogged.append(message, on: route, in: entry) }
-        appendToOutbox(MessageRecord.Message(route: route, entry: entry.id, time: entry.time, bytes: message.encoded))
+        guard entry.logsMessages else { return enqueue(unlogged: message, on: route, in: entry) }
+        unlogged.append(message, on: route, in: entry)
     }
 
     /// Puts the leader's messages into the outboxes, in the place of those that this replica has computed.
@@ -123,7 +115,7 @@ struct MessageStore: Sendable {
         return message.returned(because: reason, sentAt: logged.entry.index)
     }
 
-    private mutating func appendToOutbox(_ message: MessageRecord.Message) {
+    mutating func appendToOutbox(_ message: MessageRecord.Message) {
         let at = outboxes.place(of: message.route)
         if at == outboxes.count || outboxes[at].route != message.route {
             let origin = StableHash.mix(message.entry.index.rawValue, UInt64(bitPattern: message.time.nanoseconds)) | 1
@@ -145,7 +137,7 @@ struct MessageStore: Sendable {
         noteReturn(of: returned.textOfOriginal, because: returned.reasonOfReturn)
     }
 
-    private mutating func noteReturn(of message: String, because reason: String) {
+    mutating func noteReturn(of message: String, because reason: String) {
         returnedCount += 1
         lastReturn = "\(message): \(reason)"
     }
@@ -184,22 +176,6 @@ struct MessageStore: Sendable {
         }
     }
 
-    mutating func hold(_ message: ArraySlice<UInt8>, in group: UInt8) {
-        held.append(KeptReplies.Message(group: group, bytes: Array(message)))
-    }
-
-    mutating func retryHeld(in entry: Stamp) throws(RaftError) {
-        // The first one has caused the hold. If it traps again, the others have arrived.
-        let all = held.messages
-        dropHeld()
-        for message in all.dropFirst() + all.prefix(1) {
-            let home = MessageRoute(source: message.group, destination: message.group)
-            enqueue(try AddressedMessage(decoding: message.bytes[...]), on: home, in: entry)
-        }
-    }
-
-    mutating func dropHeld() { held = KeptReplies() }
-
     // MARK: Receiving
 
     /// Returns whether it is the next message of its route, and then notes it as received.
@@ -217,8 +193,8 @@ struct MessageStore: Sendable {
 
     // MARK: Snapshots
 
-    /// Whether release 0.5.0 can read its snapshot. That is always so before ``ClusterVersion/loggedMessages``.
-    private var hasReleasedForm: Bool { unlogged.isUnused && parked.isUnused }
+    /// Whether no message was ever logged or parked. The snapshot then leaves out those parts.
+    private var hasShortForm: Bool { unlogged.isUnused && parked.isUnused }
     /// Begins the saved messages otherwise. It is no ``firstVersion``.
     private static let loggedFormMark: Int64 = -2
 
@@ -231,7 +207,7 @@ struct MessageStore: Sendable {
     var encodedMessages: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(64 + 20 * count + byteCount)
-        if !hasReleasedForm {
+        if !hasShortForm {
             bytes.put(Self.loggedFormMark)
             unlogged.encode(into: &bytes)
             parked.encode(into: &bytes)
@@ -248,15 +224,9 @@ struct MessageStore: Sendable {
         return bytes
     }
 
-    /// For comparing replicas and releases. Equal messages may have different bytes, so these count only where release
-    /// 0.5.0 may be compared with this one.
-    func digest(at version: ClusterVersion) -> UInt64 {
-        let routes = StableHash.fnv(progress.encoded) &+ UInt64(held.count)
-        guard version < .loggedMessages else {
-            return StableHash.mix(routes, StableHash.mix(unlogged.digest, parked.digest))
-        }
-        return outboxes.lazy.flatMap(\.messages).reduce(routes) { StableHash.mix($0, StableHash.fnv($1.bytes)) }
-    }
+    /// For comparing replicas and releases. Equal messages may have different bytes, so these do not count.
+    var digest: UInt64 { StableHash.mix(digestOfRoutes, StableHash.mix(unlogged.digest, parked.digest)) }
+    var digestOfRoutes: UInt64 { StableHash.fnv(progress.encoded) &+ UInt64(held.count) }
 }
 
 extension MessageStore {

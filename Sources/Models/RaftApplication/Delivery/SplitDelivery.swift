@@ -1,8 +1,6 @@
 internal import Raft
 
-/// An encoded delivery as it travels between hosts: the entry that release 0.5.0 can read, and its ``MessageHistory``.
-///
-/// Each group has its own cluster version, so a sender cannot know what the receiver reads.
+/// An encoded delivery as it travels between hosts: the entry without its ``MessageHistory``, and that history.
 package struct SplitDelivery {
     package private(set) var entry: [UInt8]
     /// Empty if the message has none.

@@ -2,8 +2,8 @@ internal import Raft
 
 /// How far ``EffectRecord``s have covered the log. It follows from the log alone.
 ///
-/// It begins at the first entry, also in a cluster that rises to ``ClusterVersion/loggedEffects`` later. So the first
-/// records log the effects that are pending at the rise, with the ids that they have.
+/// It begins at the first entry, also in a log whose earlier entries have no records. So the first
+/// records log the effects that are pending from those, with the ids that they have.
 struct EffectLog: Sendable {
     /// The end of the last record.
     private(set) var through = LogIndex.zero

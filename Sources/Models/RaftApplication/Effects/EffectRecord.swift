@@ -1,10 +1,5 @@
 internal import Raft
 
-extension ClusterVersion {
-    /// An effect runs only once an ``EffectRecord`` has put its value into the log.
-    static let loggedEffects = plainOutputs
-}
-
 /// The effects that a range of entries has requested, as the leader has computed them.
 ///
 /// An id is only a position among the requests of its entry. Another build, or a program that is not deterministic, may

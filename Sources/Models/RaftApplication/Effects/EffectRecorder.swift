@@ -21,7 +21,7 @@ final class EffectRecorder<Machine: Application>: Sendable {
 
     /// Call it on the state machine's thread, once the entries of all earlier terms are applied.
     func act(on context: ApplicationContext<Machine>, in term: Term) {
-        guard context.effects.count > 0, context.logsEffects, context.effects.hasUnlogged else { return }
+        guard context.effects.count > 0, context.effects.hasUnlogged else { return }
         guard recordingTerm.withLock({ exchange(&$0, with: term) }) != term else { return }
         let effects = context.effects
         let applied = context.entry.index

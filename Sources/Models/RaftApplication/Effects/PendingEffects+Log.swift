@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftCodable
 
-// The pending effects from `ClusterVersion.loggedEffects` on. Those through `log.through` follow from the log alone. The
+// The pending effects through `log.through` follow from the log alone. The
 // later ones are this replica's own, and do not run.
 
 extension PendingEffects {
@@ -84,23 +84,30 @@ extension PendingEffects.Slot {
 
     fileprivate func encoded() throws -> [UInt8] {
         guard bytes == nil, let effect else { return bytes ?? [] }
-        return try DataForm.$allowsBytes.withValue(.always) { try CodedValue.state(effect, atDepth: 0) }
+        return try CodedValue.state(effect, atDepth: 0)
     }
 }
 
 extension ApplicationContext {
-    var logsEffects: Bool { clusterVersion >= .loggedEffects }
-
     /// The next effect that a leader may run.
     ///
     /// - Parameter id: nil for the first of all.
     func runnableEffect(after id: EffectID?) -> EffectID? {
-        guard let next = effects.first(after: id), !logsEffects || next.index <= effects.log.through else { return nil }
+        guard let next = effects.first(after: id), next.index <= effects.log.through else { return nil }
         return next
     }
 
     mutating func endEffect(_ id: EffectID) {
         effects.remove(id)
-        if logsEffects { effects.log.noteEnd(of: id) }
+        if !earlier.runsUnloggedEffects { effects.log.noteEnd(of: id) }
+    }
+
+    /// Forgets the effects that an entry reports as done.
+    mutating func finishEffects(_ report: [EffectID]) {
+        guard !earlier.runsUnloggedEffects else {
+            return effects.finish(report, of: Machine.self, isolatesActors: !earlier.mixesTimersOfActors)
+        }
+        // A leader of 0.8.0 may have proposed a report with notes just before it raised the version.
+        for id in report where EffectNote(id) == nil { endEffect(id) }
     }
 }

@@ -2,7 +2,7 @@ internal import Raft
 
 /// The effects that are not known to be done, in the order of their ids.
 struct PendingEffects<Effect: Codable & Sendable>: Sendable {
-    /// An effect as a digest has it, and a snapshot below ``ClusterVersion/loggedEffects``.
+    /// An effect as a digest has it, and an earlier snapshot.
     struct Record: Codable {
         var index: UInt64
         var number: UInt32
@@ -23,7 +23,7 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     }
 
     /// A removed one stays without its effect, until half of all are such.
-    private(set) var slots: [Slot]
+    var slots: [Slot]
     private(set) var count: Int
     var log = EffectLog()
 
@@ -76,20 +76,6 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
         }
     }
 
-    /// Gives the newest effects their ids in the order of `rank`. Those of equal rank keep their order.
-    ///
-    /// Only the entries of ``ClusterVersion/unorderedEffects`` do this.
-    mutating func sortLast(_ count: Int, by rank: (Effect) -> [UInt8]) {
-        let start = slots.count - count
-        let requested = slots[start...].compactMap(\.effect)
-        let ranks = requested.map(rank)
-        let sources = ranks.indices.sorted { ranks[$0].lexicographicallyPrecedes(ranks[$1]) }
-        for (place, source) in sources.enumerated() {
-            slots[start + place].effect = requested[source]
-            slots[start + place].offset = Int32(clamping: source - place)
-        }
-    }
-
     func inOrderOfRequests(_ ids: [EffectID]) -> [EffectID] {
         guard ids.count > 1 else { return ids }
         let places = ids.map { id in (id.index, Int64(id.number) + Int64(slot(id)?.offset ?? 0)) }
@@ -121,7 +107,10 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     func first(after id: EffectID?) -> EffectID? { slots[(id.map(position) ?? 0)...].first(where: \.isPending)?.id }
 
     mutating func replace(_ id: EffectID, with effect: Effect) {
-        if self[id] != nil { slots[position(after: id) - 1].effect = effect }
+        guard self[id] != nil else { return }
+        let at = position(after: id) - 1
+        slots[at].effect = effect
+        slots[at].bytes = nil
     }
 
     func ids(ofEntries range: ClosedRange<UInt64>, maximumCount: Int = .max) -> [EffectID] {
@@ -132,19 +121,6 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
             if ids.count == maximumCount { break }
         }
         return ids
-    }
-
-    /// Ids on both sides of `id` between which only `finished` effects are pending; nil if that holds to the end.
-    func neighbours(of id: EffectID, besides finished: Set<EffectID>) -> (before: EffectID?, after: EffectID?) {
-        let middle = position(after: id)
-        // The limit keeps a long row of removed slots from being searched for each report.
-        let isEnd = { (at: Int) in
-            abs(at - middle) > 2048 || slots[at].effect != nil && !finished.contains(slots[at].id)
-        }
-        return (
-            (0..<middle).last(where: isEnd).map { slots[$0].id },
-            (middle..<slots.count).first(where: isEnd).map { slots[$0].id }
-        )
     }
 
     func position(afterEntry index: LogIndex) -> Int { position(after: EffectID(index: index, number: .max)) }

@@ -4,7 +4,6 @@ internal import Raft
 ///
 /// It lacks the indexes of timers and keys, which the replica would otherwise have to copy for its next change.
 struct ContextCopy<Machine: Application>: Sendable {
-    let clusterVersion: ClusterVersion
     let time: LeaderTime
     let timers: TimerQueue
     let effects: PendingEffects<Machine.Effect>
@@ -12,7 +11,6 @@ struct ContextCopy<Machine: Application>: Sendable {
     let keys: KeyLog
 
     init(_ context: ApplicationContext<Machine>) {
-        clusterVersion = context.clusterVersion
         time = context.now
         timers = context.timers.queue
         effects = context.effects

@@ -19,22 +19,18 @@ struct DigestedApplication<Machine: Application>: Encodable {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(state, forKey: .state)
         try container.encode(context.time.nanoseconds, forKey: .time)
-        if context.clusterVersion >= .pagedTimers, context.timers.count > Self.maximumListedTimers {
+        if context.timers.count > Self.maximumListedTimers {
             let budget = DictionaryDigest(encoder)
             let digest = try context.timers.digest(of: Machine.Timer.self) { try budget?.spend($0) }
             try container.encode(digest, forKey: .timers)
         } else {
             try container.encode(context.timerRecords(), forKey: .timers)
         }
-        if context.clusterVersion >= .loggedEffects {
-            // The values of logged effects come from the log, and one build may be unable to read those of another.
-            try container.encode(context.effects.loggedCount, forKey: .loggedEffects)
-            try container.encode(unloggedEffects, forKey: .effects)
-        } else {
-            try container.encode(context.effects.records, forKey: .effects)
-        }
+        // The values of logged effects come from the log, and one build may be unable to read those of another.
+        try container.encode(context.effects.loggedCount, forKey: .loggedEffects)
+        try container.encode(unloggedEffects, forKey: .effects)
         if !context.messageStore.isEmpty {
-            try container.encode(context.messageStore.digest(at: context.clusterVersion), forKey: .messages)
+            try container.encode(context.messageStore.digest, forKey: .messages)
         }
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
     }

@@ -245,12 +245,10 @@ final class Duties<Machine: Application>: Sendable {
         guard let step else { return }
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
         if let report = step.upkeep {
-            // The notes encode effects. Without them the entry says the same to this program.
-            let noted = report.isEmpty ? nil : try? traps.runOnState(.savingState) { context.report(of: report) }
-            var content = Entry.Content.upkeep(.unstamped, done: noted ?? report)
-            if let timerHolds, !timerHolds.isEmpty || step.resumesTimers {
+            var content = Entry.Content.upkeep(.unstamped, done: report)
+            if !timerHolds.isEmpty || step.resumesTimers {
                 content = .repair(
-                    .unstamped, .guardedUpkeep(done: noted ?? report, holds: timerHolds, resumes: step.resumesTimers))
+                    .unstamped, .guardedUpkeep(done: report, holds: timerHolds, resumes: step.resumesTimers))
             }
             propose(content, reporting: report, in: term)
         }

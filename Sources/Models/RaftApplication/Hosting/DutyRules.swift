@@ -77,12 +77,11 @@ struct DutyRules {
     ///   - isAhead: whether `time` is ahead of the wall clocks.
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
-    ///   - timerHolds: nil if entries cannot name holds.
     ///   - mayGiveUp: false while the version that a limit needs is not in use. The effect is then repeated beyond its limit.
     ///   - limits: asked once for each of the ``newEffects(in:)`` that is not held.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
-        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds? = nil,
+        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds = TimerHolds(),
         mayGiveUp: (EffectLimits) -> Bool = { _ in true },
         limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
@@ -274,7 +273,7 @@ extension ApplicationContext {
     /// When an entry is needed to fire a timer or to forget keys; nil if none is.
     fileprivate var nextUpkeep: LeaderTime? {
         var due = timers.nextDue ?? .trapped
-        if clusterVersion >= .upkeepOfKeys, let expiry = keys.log.nextExpiry {
+        if let expiry = keys.log.nextExpiry {
             // Any client's message forgets them too. So a busy group needs no such entry, and an idle one only one a minute.
             due = min(due, expiry + .seconds(60))
         }

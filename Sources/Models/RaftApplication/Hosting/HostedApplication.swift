@@ -168,7 +168,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         done: [EffectID], holds: TimerHolds, noting part: ((@Sendable () -> TrapSubject)?) -> Void
     ) throws {
         context.finishEffects(done)
-        if context.clusterVersion >= .upkeepOfKeys { context.keys.forget(through: context.now) }
+        if !context.earlier.keepsKeysInUpkeep { context.keys.forget(through: context.now) }
         // A timer that is set now waits for the next entry, so none can keep this one from ending.
         let mark = context.timers.mark
         var isolation = TimerIsolation(for: context)
@@ -228,7 +228,7 @@ extension HostedApplication {
 
     private var codedState: CodedState? {
         guard var state = CodedState.of(application) else { return nil }
-        state.spanReleases(at: context.clusterVersion)
+        state.spanReleases()
         state.value = DigestedApplication(state: state.value, context: ContextCopy(context))
         state.include(TimerTable<Machine.Timer>.Record.self)
         state.include(PendingEffects<Machine.Effect>.Record.self)

@@ -72,8 +72,8 @@ enum Envelope {
 /// Times are nanoseconds since 1970. An entry without the prefix dates from when the program was a plain state machine.
 ///
 ///     command   FE 52 41 FE · u8 1 · i64 time · u16 length and text of the caller · the command
-///     upkeep    FE 52 41 FE · u8 2 · i64 time · u64 index and u32 number of each effect that is done, which an
-///               `EffectNote` may follow
+///     upkeep    FE 52 41 FE · u8 2 · i64 time · u64 index and u32 number of each effect that is done; in
+///               earlier entries, an `EffectNote` may follow each
 ///     repair    FE 52 41 FE · u8 16 · i64 time · CBOR of an `AgendaRepair`
 ///     messages  FE 52 41 FE · u8 17 · i64 time · a `DeliveryEntry`
 ///     effects   FE 52 41 FE · u8 18 · i64 time · an `EffectRecord.Part`
@@ -95,13 +95,6 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     init(_ content: Content, requiredVersion: UInt32) {
         self.content = content
         self.requiredVersion = requiredVersion
-    }
-
-    public var requiredFeature: CommandFeature? {
-        switch content {
-        case .bare(let command), .command(let command, _, _): command.requiredFeature
-        case .upkeep, .repair, .messages, .effects: nil
-        }
     }
 
     public var isCertainlyDecodable: Bool {

@@ -3,51 +3,41 @@ internal import RaftCodable
 
 /// What stands before the application's own bytes in a snapshot.
 ///
-/// From cluster version 5 on, keys and timers have sections of their own, which consist of the bytes of their pages. Below it,
-/// they are encoded anew for each snapshot: keys after the messages, and timers in the agenda.
+/// The sections have this order, and the first four are left out if they would be empty. Those of keys and timers consist of
+/// the bytes of their pages. A snapshot without any section dates from when the program was a plain state machine.
 ///
-/// The sections have this order, and the first four are left out if they would be empty. A snapshot without any
-/// section dates from when the program was a plain state machine.
-///
-///     "RAFTMSG1" · u64 length and bytes of each: the `DeliveryProgress`, the `MessageStore`, the `NamedKeys`
-///     "RAFTKEY1" · u64 length · a `KeyRecord` for each key; the named keys above are then empty
+///     "RAFTMSG1" · u64 length and bytes of each: the `DeliveryProgress`, the `MessageStore`, and an empty part
+///     "RAFTKEY1" · u64 length · a `KeyRecord` for each key
 ///     "RAFTTIM1" · u64 length · a `TimerRow` for each timer, in the order in which they fire
-///     "RAFTEFF1" · u64 length · the `EffectLog`, then each effect as in an `EffectRecord`; from cluster version 7 on
-///     "RAFTAPP1" · u64 length · CBOR of the time, the timers (none after "RAFTTIM1") and the effects (none after "RAFTEFF1")
+///     "RAFTEFF1" · u64 length · the `EffectLog`, then each effect as in an `EffectRecord`
+///     "RAFTAPP1" · u64 length · CBOR of the `Agenda`
 ///
-/// From cluster version 6 on, that CBOR may have `effectOffsets`: for each effect, its position among the requests
-/// minus its number.
+/// Earlier snapshots have their keys in that empty part, as ``NamedKeys``, and their timers and effects in the agenda.
 enum SavedContext<Machine: Application> {
     private struct Agenda: Codable {
         var time: Int64
         var timers: [TimerTable<Machine.Timer>.Record]
         var effects: [PendingEffects<Machine.Effect>.Record]
+        /// See ``PendingEffects/offsets``.
         var effectOffsets: [Int32]?
     }
 
     static func write(_ context: ContextCopy<Machine>, to sink: StateSnapshot.Sink) throws {
-        let hasKeys = context.keys.count > 0
-        let writesNamedKeys = hasKeys && context.clusterVersion < .hashedKeys && context.keys.hasAllNames
-        if !context.messageStore.isEmpty || writesNamedKeys {
+        if !context.messageStore.isEmpty {
             try sink(DeliverySections.header[...])
             try DeliverySections.put(context.messageStore.progress.encoded, into: sink)
             try DeliverySections.put(context.messageStore.encodedMessages, into: sink)
-            try DeliverySections.put(writesNamedKeys ? NamedKeys.encode(context.keys) : [], into: sink)
+            try DeliverySections.put([], into: sink)
         }
-        if hasKeys, !writesNamedKeys { try Section.keys.put(context.keys.encoded, into: sink) }
-
-        var agenda = Agenda(
-            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
-        if context.clusterVersion < .pagedTimers {
-            agenda.timers = try context.timerRecords()
-        } else if context.timers.count > 0 {
+        if context.keys.count > 0 { try Section.keys.put(context.keys.encoded, into: sink) }
+        if context.timers.count > 0 {
             try Section.timers.put(context.timers.encoded(as: Machine.Timer.self), into: sink)
         }
-        if context.clusterVersion < .loggedEffects {
-            agenda.effects = context.effects.records
-        } else if context.effects.count > 0 || !context.effects.log.isUnused {
+        if context.effects.count > 0 || !context.effects.log.isUnused {
             try Section.effects.put([context.effects.encoded()[...]], into: sink)
         }
+        let agenda = Agenda(
+            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
         try Section.agenda.put([CodedValue.state(agenda)[...]], into: sink)
     }
 

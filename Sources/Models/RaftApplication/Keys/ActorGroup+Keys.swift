@@ -39,12 +39,12 @@ extension ActorGroup {
             return Output(.unread(Array(known.reply)[...]))
         }
 
-        let keepsName = context.clusterVersion < .hashedKeys
+        let keepsName = context.earlier.storesNamedKeys
         let digest = command.digest(forNamedKey: keepsName)
         context.isMessageRefused = false
         let reply = try tables[command.kind.position].apply(
             command.message, by: command.handler, to: ActorID(command.id), in: &context)
-        if context.isMessageRefused, context.clusterVersion >= .refusedMessages { return Output(reply) }
+        if context.isMessageRefused, !keepsName { return Output(reply) }
 
         let record = KeyRecord(
             hash: hash, messageDigest: digest, expiry: context.now + .seconds(key.seconds),
@@ -63,8 +63,7 @@ extension ActorGroup.Command {
         return name
     }
 
-    /// Release 0.5.0 hashes the bytes of a message, although equal messages can have different ones. The keys that were
-    /// stored by its rules keep them until they expire.
+    /// Equal messages can have different bytes, so only a key that was stored by ``EarlierRules/storesNamedKeys`` hashes those.
     fileprivate func digest(forNamedKey isNamed: Bool) -> UInt64 {
         let content = isNamed ? StableHash.fnv(message.stableBytes) : CodedValue.digest(of: message)
         return StableHash.mix(StableHash.fnv(handler.nameBytes), content)

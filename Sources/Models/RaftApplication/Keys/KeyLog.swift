@@ -40,13 +40,11 @@ struct KeyLog: Sendable {
     /// For each page, its first record.
     private var expiries = Heap<Expiry>()
     private(set) var count = 0
-    private var namedCount = 0
     /// The size of all pages.
     private(set) var byteCount = 0
     /// For comparing replicas.
     private(set) var digest: UInt64 = 0
 
-    var hasAllNames: Bool { namedCount == count }
     var nextExpiry: LeaderTime? { expiries.min?.time }
     /// The bytes of all records, page by page.
     var encoded: [ArraySlice<UInt8>] { pages.map { $0.bytes[$0.expiredByteCount...] } }
@@ -99,7 +97,6 @@ struct KeyLog: Sendable {
 
     private mutating func tally(_ record: KeyRecord, times: Int) {
         count += times
-        if record.hasName { namedCount += times }
         digest &+= record.digest &* UInt64(truncatingIfNeeded: times)
     }
 }

@@ -6,7 +6,7 @@ internal import Raft
 ///     u32 length and reply
 ///
 /// The name is four texts, each with a u16 length: the caller, the kind, the id and the key. The digest is mix(FNV-1a
-/// of the message's name, the `CodedValue` digest of the message). For a key that was stored below cluster version 5,
+/// of the message's name, the `CodedValue` digest of the message). For a key with a name,
 /// the second argument is the FNV-1a of the message's CBOR.
 struct KeyRecord {
     /// The hash, the digest, the expiry and two lengths.
@@ -16,7 +16,7 @@ struct KeyRecord {
     /// Tells another message with the same key.
     let messageDigest: UInt64
     let expiry: LeaderTime
-    /// The caller, the actor and the key. Empty from cluster version 5 on; below it, snapshots need it for release 0.5.0.
+    /// The caller, the actor and the key. Empty unless it was stored by ``EarlierRules/storesNamedKeys``.
     let name: ArraySlice<UInt8>
     let reply: ArraySlice<UInt8>
 

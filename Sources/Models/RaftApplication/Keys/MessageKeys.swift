@@ -55,12 +55,3 @@ struct MessageKeys: Sendable {
         add(record)
     }
 }
-
-extension ClusterVersion {
-    /// New keys are stored without their names, and compare messages by their values.
-    static let hashedKeys = idempotencyKeys
-    /// A message that is refused stores no key.
-    static let refusedMessages = idempotencyKeys
-    /// Entries for upkeep forget expired keys, as the messages of clients always do.
-    static let upkeepOfKeys = idempotencyKeys
-}

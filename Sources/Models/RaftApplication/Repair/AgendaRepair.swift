@@ -16,14 +16,12 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     case passedUpkeep(done: [UInt8], timers: [String])
     /// Stands for a `giveUp` that has trapped, and is never in a log.
     case passedGiveUp(EffectID)
-    /// An upkeep entry that puts held timers aside instead of firing them. It needs `ClusterVersion.heldNames`.
+    /// An upkeep entry that puts held timers aside instead of firing them.
     case guardedUpkeep(done: [EffectID], holds: TimerHolds, resumes: Bool)
-
-    static let clusterVersion = ClusterVersion.standbys
 }
 
 extension LeaderTime {
-    /// The due time of a timer that waits for an operator. To earlier releases it is just a distant time.
+    /// The due time of a timer that waits for an operator.
     static let held = LeaderTime(nanoseconds: .max - 1)
     /// The due time of a timer that waits for the end of a hold.
     static let trapped = LeaderTime(nanoseconds: .max - 2)
@@ -70,7 +68,7 @@ extension ApplicationContext {
         switch repair {
         case .dropTimer(let bytes): timers.cancel(try timer(bytes))
         case .giveUp(let id, _): endEffect(id)
-        case .passedGiveUp(let id): if clusterVersion < .heldNames { effects.remove(id) }
+        case .passedGiveUp(let id): if earlier.dropsTrappedEffects { effects.remove(id) }
         case .guardedUpkeep(_, let holds, let resumes): if resumes { resumeTimers(except: holds) }
         case .resumeTimer(let bytes):
             let named = try bytes.map { [try timer($0)] } ?? timers.heldRecords.map(\.timer)
@@ -83,11 +81,8 @@ extension ApplicationContext {
             }
         case .passedUpkeep(let done, let ids):
             try finishEffects(encoded: done)
-            // From that version on, the next entry for timers names the holds.
-            guard clusterVersion < .heldNames else { return }
-            for record in timers.records(dueThrough: now) where ids.contains(ShownValue(record.timer).id) {
-                timers.set(record.timer, at: .trapped)
-            }
+            // The next entry for timers names the holds.
+            if earlier.setsTrappedTimersAside { setAside(dueTimers: ids) }
         case .skippedUpkeep(let done):
             try finishEffects(encoded: done)
             let mark = timers.mark

@@ -21,7 +21,7 @@ extension AgendaView {
             items.append(
                 WaitingWork(
                     kind: .message, id: "replies", text: text,
-                    reason: "kept before cluster version 5; they wait for a retry"))
+                    reason: "kept by an earlier release; they wait for a retry"))
         }
         let count = items.count + store.parked.count + context.timers.heldCount + effects.count
         // One that has trapped comes first, because others may wait for it.
@@ -74,7 +74,6 @@ extension AgendaView {
             }
             return .order(ParkingOrder(action: action, selection: .one(parked.id)))
         }
-        // Only a group with cluster version 5 has parked messages, and can read that entry.
         if store.parked.count > 0 { return .order(ParkingOrder(action: action, selection: selection)) }
         guard selection.includesKeptReplies, !store.held.isEmpty else { return nil }
         return action == .drop ? .drop : .retry

@@ -69,40 +69,26 @@ package struct AgendaView<Machine: Application>: Sendable {
             guard let id = effectIDs.first(where: { $0.description == text }) else {
                 throw Self.refusal("no effect \(text) is pending; `raft effect list` shows the ids")
             }
-            return .upkeep(.unstamped, done: context.report(of: [id]))
+            return .upkeep(.unstamped, done: [id])
         case .retryMessages(let name): return try entry(to: .retry, name).map { .messages(.unstamped, $0) }
         case .dropMessages(let name): return try entry(to: .drop, name).map { .messages(.unstamped, $0) }
         case .dropTimer(let id): repair = .dropTimer(encoded: try timer(id).bytes)
         case .resumeTimer(nil):
-            guard context.timers.heldCount > 0 else {
-                // From this version on, the leader may have resumed them just before the operator.
-                if node.status.clusterVersion >= .heldNames { return nil }
-                throw Self.refusal("no timer is held")
-            }
+            // The leader may have resumed them just before the operator.
+            guard context.timers.heldCount > 0 else { return nil }
             repair = .resumeTimer(encoded: nil)
         case .resumeTimer(let id?):
             let (bytes, isHeld) = try timer(id)
             guard isHeld else { throw Self.refusal("timer \(id) is not held; it fires when it is due") }
             repair = .resumeTimer(encoded: bytes)
         case .resetTime(let movesTimers):
-            try checkVersion()
             guard let (from, to) = node.clock.beginReset() else {
                 throw Self.refusal(
                     "the time is not ahead of the clocks of a quorum; if they are wrong, correct them first")
             }
             return .repair(.unstamped, .resetTime(from: from.nanoseconds, to: to.nanoseconds, movesTimers: movesTimers))
         }
-        try checkVersion()
         return .repair(.unstamped, repair)
-    }
-
-    private func checkVersion() throws(RaftError) {
-        let (version, needed) = (node.status.clusterVersion, AgendaRepair.clusterVersion)
-        guard version >= needed else {
-            throw Self.refusal(
-                "this needs cluster version \(needed), and the cluster has version \(version); raise it first (raft cluster version \(needed)). Then no older release can be started on its data"
-            )
-        }
     }
 
     private func timer(_ id: String) throws(RaftError) -> (bytes: [UInt8], isHeld: Bool) {

@@ -28,9 +28,8 @@ extension TimerHolds {
 }
 
 extension ApplicationContext {
-    /// What a leader with this state and these holds puts into an entry for timers; nil if entries cannot name holds.
-    func timerHolds(adding holds: TimerHolds?) -> TimerHolds? {
-        guard clusterVersion >= .heldNames else { return nil }
+    /// What a leader with this state and these holds puts into an entry for timers.
+    func timerHolds(adding holds: TimerHolds?) -> TimerHolds {
         var holds = holds ?? TimerHolds()
         let excess = messageStore.parked.usage.excess
         if !excess.isEmpty { holds.full = excess }

@@ -12,7 +12,7 @@ struct MemberClocks {
 
     init(of me: NodeID) { self.me = me }
 
-    /// - Parameter reading: nil for a member that does not tell, such as one of 0.3.0. It agrees with this node's clock.
+    /// - Parameter reading: nil for a member that does not tell. It agrees with this node's clock.
     mutating func note(_ reading: LeaderTime?, of member: NodeID, now: Instant) { samples[member] = (reading, now) }
 
     /// The latest time that the clocks of a quorum have reached; nil if too few are known. If this node's clock is near,

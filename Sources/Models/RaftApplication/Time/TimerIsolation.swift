@@ -1,10 +1,5 @@
 internal import Raft
 
-extension ClusterVersion {
-    /// See ``TimerIsolation``.
-    static let isolatedTimers = idempotencyKeys
-}
-
 /// Keeps apart the actors whose timers fire in one entry.
 ///
 /// A faulty actor may fire other timers, draw more random numbers or request more effects on one replica than on another. So
@@ -16,9 +11,9 @@ struct TimerIsolation<Machine: Application> {
     /// By the owner of the timers.
     private var firedCounts: [UInt64: UInt64] = [:]
 
-    /// Nil for an application without actors, and before ``ClusterVersion/isolatedTimers``.
+    /// Nil for an application without actors.
     init?(for context: ApplicationContext<Machine>) {
-        guard context.clusterVersion >= .isolatedTimers, let actors = Machine.actorHooks else { return nil }
+        guard !context.earlier.mixesTimersOfActors, let actors = Machine.actorHooks else { return nil }
         var random = context.random
         self.actors = actors
         seed = random.next()

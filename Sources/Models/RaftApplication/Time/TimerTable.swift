@@ -160,10 +160,3 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
 extension TimerTable.Record {
     init(_ row: TimerRow) throws { self.init(timer: try row.timer(as: Timer.self), due: row.place.due.nanoseconds) }
 }
-
-extension ClusterVersion {
-    /// A timer that is set for a past time is due now.
-    static let noPastTimers = idempotencyKeys
-    /// Snapshots, digests and fingerprints take timers from their pages.
-    static let pagedTimers = idempotencyKeys
-}

@@ -5,7 +5,7 @@
 ///
 /// Invariant: every release writes the same bytes for a value, and accepts and refuses the same bytes. Otherwise replicas
 /// diverge during an upgrade. The tests compare the coders with a reference. What only later releases accept needs a cluster
-/// version: see `DataForm`.
+/// version. `Data` is written as bytes; stored data can also have it as a list of numbers.
 enum CBOR {
     /// What a value is used for.
     enum Use {

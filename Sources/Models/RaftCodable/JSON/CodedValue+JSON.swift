@@ -34,10 +34,8 @@ extension CodedValue {
         let writer = JSONWriter(style)
         var bytes: [UInt8] = []
         do {
-            try DataForm.$allowsBytes.withValue(.always) {
-                try withEnoughStack(for: .output) {
-                    try CBOREncoder.encode(value, into: &bytes, refusesNaN: false, maximumDepth: $0, for: writer)
-                }
+            try withEnoughStack(for: .output) {
+                try CBOREncoder.encode(value, into: &bytes, refusesNaN: false, maximumDepth: $0, for: writer)
             }
         } catch { throw RaftError(.invalidConfiguration, reason(error)) }
         let tooLarge = RaftError(.tooLarge, "it has more than \(maximumBytes) bytes")

@@ -12,7 +12,7 @@ package struct ReleaseOutline: @unchecked Sendable {
     struct Record: Codable, Equatable {
         var version: UInt32
         var build: String
-        /// These come from 0.5.0, and stay while a probe fails. 0.5.0 cannot read a record without the field.
+        /// These come from 0.5.0, and stay while a probe fails.
         var shapes: [String: ReflectedShape] = [:]
         /// Nil in a record of 0.5.0.
         var storedShapes: [String: StoredShape]? = [:]

@@ -200,7 +200,7 @@ struct  Raft__Admin__V1__Policy
    */
   uint64_t lease_window;
   /*
-   * How long a voter must be silent before a standby replaces it, in nanoseconds; 0 from earlier releases.
+   * How long a voter must be silent before a standby replaces it, in nanoseconds.
    */
   uint64_t standby_delay;
   protobuf_c_boolean standbys_paused;
@@ -242,13 +242,13 @@ struct  Raft__Admin__V1__Certificates
    */
   char *problem;
   /*
-   * Since 0.6.0. The certificates and intermediates that its listeners present. Each is the SHA-256 hash of the issuer's
+   * The certificates and intermediates that its listeners present. Each is the SHA-256 hash of the issuer's
    * public key, a space and the serial number, in hex.
    */
   size_t n_in_use;
   char **in_use;
   /*
-   * Since 0.6.0. Whether it knows that one of those is revoked.
+   * Whether it knows that one of those is revoked.
    */
   protobuf_c_boolean is_revoked;
 };
@@ -474,7 +474,7 @@ struct  Raft__Admin__V1__StatusResponse
   char *no_leader_reason;
   Raft__Admin__V1__Policy *policy;
   /*
-   * The newest cluster version that the node can read. Earlier releases, which do not say it, can read version 1.
+   * The newest cluster version that the node can read.
    */
   uint32_t supported_version;
   Raft__Admin__V1__Activity *activity;
@@ -491,7 +491,7 @@ struct  Raft__Admin__V1__StatusResponse
    */
   protobuf_c_boolean holds_version;
   /*
-   * The version and the build of its program. Empty before 0.3.0.
+   * The version and the build of its program.
    */
   char *release;
   /*
@@ -506,21 +506,17 @@ struct  Raft__Admin__V1__StatusResponse
    * Why the node serves no clients. Empty while it does.
    */
   char *unavailable_reason;
-  /*
-   * Missing before 0.5.0.
-   */
   Raft__Admin__V1__Safeguards *safeguards;
   /*
    * Why the last snapshot could not be made. Empty once one has been.
    */
   char *snapshot_problem;
   /*
-   * Only on a single node that leads or follows. Missing before 0.6.0.
+   * Only on a single node that leads or follows.
    */
   Raft__Admin__V1__Links *links;
   /*
-   * The newest version of its program's commands that the node can apply. Meaningless unless has_program_version, which is
-   * false before 0.6.0.
+   * The newest version of its program's commands that the node can apply. Meaningless unless has_program_version.
    */
   uint32_t program_version;
   protobuf_c_boolean has_program_version;
@@ -529,7 +525,7 @@ struct  Raft__Admin__V1__StatusResponse
    */
   char *handicaps;
   /*
-   * Grows while the process writes or verifies snapshots. Missing before 0.8.0.
+   * Grows while the process writes or verifies snapshots.
    */
   uint64_t snapshot_progress;
 };
@@ -586,7 +582,7 @@ struct  Raft__Admin__V1__Safeguards
    */
   uint32_t attempt;
   /*
-   * Since 0.6.0. Like revocations, but with those that none of its lists names any more.
+   * Like revocations, but with those that none of its lists names any more.
    */
   char *all_revocations;
 };
@@ -606,7 +602,7 @@ struct  Raft__Admin__V1__AddRevocationsRequest
    */
   ProtobufCBinaryData lists;
   /*
-   * Since 0.7.0. Serial numbers in lowercase hex, separated by spaces, of which the sender does not know the authority.
+   * Serial numbers in lowercase hex, separated by spaces, of which the sender does not know the authority.
    */
   char *uncertain_serials;
 };
@@ -616,7 +612,7 @@ struct  Raft__Admin__V1__AddRevocationsRequest
 
 
 /*
- * Since 0.7.0. Reads the revocations that a node knows, in pieces, as they stand in a backup.
+ * Reads the revocations that a node knows, in pieces, as they stand in a backup.
  */
 struct  Raft__Admin__V1__ReadRevocationsRequest
 {
@@ -661,7 +657,7 @@ struct  Raft__Admin__V1__ReloadCertificatesResponse
    */
   uint64_t dropped_count;
   /*
-   * Since 0.7.0. Names a recent caller's certificate that has one of the uncertain_serials, and is not revoked.
+   * Names a recent caller's certificate that has one of the uncertain_serials, and is not revoked.
    */
   char *still_admitted;
 };
@@ -686,7 +682,7 @@ struct  Raft__Admin__V1__AddMember
   protobuf_c_boolean promoted_when_ready;
   protobuf_c_boolean has_promotion;
   /*
-   * Recorded by the entry that adds the member. Earlier releases ignore both.
+   * Recorded by the entry that adds the member.
    */
   char *zone;
   protobuf_c_boolean is_witness;
@@ -807,6 +803,11 @@ struct  Raft__Admin__V1__ChangeMembershipRequest
    */
   uint64_t seen_term;
   uint64_t seen_index;
+  /*
+   * Unless it is 0, this version of the program is raised instead of that of the cluster. `version` is then 7, for which a
+   * leader of 0.8.0 raises the program's version to what all members run.
+   */
+  uint32_t program_version;
   Raft__Admin__V1__ChangeMembershipRequest__ChangeCase change_case;
   union {
     Raft__Admin__V1__AddMember *add;
@@ -841,21 +842,16 @@ struct  Raft__Admin__V1__ChangeMembershipRequest
 };
 #define RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_membership_request__descriptor) \
-    , 0, 0, 0, RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE__NOT_SET, {0} }
+    , 0, 0, 0, 0, RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE__NOT_SET, {0} }
 
 
 struct  Raft__Admin__V1__ChangeMembershipResponse
 {
   ProtobufCMessage base;
-  /*
-   * Whether the zone and the witness flag of an AddMember are recorded. False from earlier releases, and in a cluster of
-   * version 1: then only the member was added.
-   */
-  protobuf_c_boolean has_recorded_place;
 };
 #define RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_membership_response__descriptor) \
-    , 0 }
+     }
 
 
 /*
@@ -865,12 +861,11 @@ struct  Raft__Admin__V1__TriggerSnapshotRequest
 {
   ProtobufCMessage base;
   /*
-   * Fail unless the snapshot has every write that was acknowledged before this call. Releases before 0.7.0 ignore it.
+   * Fail unless the snapshot has every write that was acknowledged before this call.
    */
   protobuf_c_boolean must_be_complete;
   /*
-   * How long the node may take to confirm that, in milliseconds; 0 for half of the call's timeout. Releases before 0.8.0
-   * ignore it.
+   * How long the node may take to confirm that, in milliseconds; 0 for half of the call's timeout.
    */
   uint64_t confirmation_timeout;
 };
@@ -969,7 +964,7 @@ struct  Raft__Admin__V1__ReadAccessResponse
    */
   ProtobufCBinaryData rules;
   /*
-   * The same with the limits of users, if there are any. Release 0.3.0 cannot read those.
+   * Replaces `rules` if it is set. Only 0.8.0 sets it, and leaves the limits of users out of `rules`.
    */
   ProtobufCBinaryData rules_with_limits;
 };
@@ -1198,15 +1193,15 @@ struct  Raft__Admin__V1__Replica
    */
   protobuf_c_boolean is_trapped;
   /*
-   * The zone that its group records for it, and that commits count. Empty if there is none, and before 0.7.0.
+   * The zone that its group records for it, and that commits count. Empty if there is none.
    */
   char *recorded_zone;
   /*
-   * Its newest configuration has two sets of voters, which `voters` lists together. Never set before 0.7.0.
+   * Its newest configuration has two sets of voters, which `voters` lists together.
    */
   protobuf_c_boolean is_joint;
   /*
-   * The cluster version of its group. 0 while it does not know that, and before 0.8.0.
+   * The cluster version of its group. 0 while it does not know that.
    */
   uint64_t cluster_version;
 };
@@ -1250,23 +1245,20 @@ struct  Raft__Admin__V1__ListGroupsResponse
    */
   protobuf_c_boolean places_groups;
   protobuf_c_boolean is_retired;
-  /*
-   * Missing before 0.5.0.
-   */
   Raft__Admin__V1__Safeguards *safeguards;
   Raft__Admin__V1__Certificates *certificates;
   /*
-   * The hosts that do not answer this one. Empty before 0.6.0.
+   * The hosts that do not answer this one.
    */
   size_t n_unreachable_hosts;
   uint64_t *unreachable_hosts;
   /*
-   * The ids of the hosts that it knows, its own among them. Empty before 0.6.0, and while it starts.
+   * The ids of the hosts that it knows, its own among them. Empty while it starts.
    */
   size_t n_known_hosts;
   uint64_t *known_hosts;
   /*
-   * The number of groups of a service of actors. 0 for other programs, and before 0.6.0.
+   * The number of groups of a service of actors. 0 for other programs.
    */
   uint64_t fixed_group_count;
 };
@@ -1420,7 +1412,7 @@ struct  Raft__Admin__V1__HeldRequest
    */
   char *release;
   /*
-   * Holds all calls of this name instead. The response has that hold. Ignored before 0.6.0.
+   * Holds all calls of this name instead. The response has that hold.
    */
   char *name;
   /*

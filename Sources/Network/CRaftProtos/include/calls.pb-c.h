@@ -308,11 +308,11 @@ struct  Raft__Client__V1__ErrorDetail
    */
   uint64_t revision;
   /*
-   * Whether the call is held, because one like it has trapped or hangs. Missing before 0.6.0.
+   * Whether the call is held, because one like it has trapped or hangs.
    */
   protobuf_c_boolean is_held;
   /*
-   * With outOfSpace: no quorum has room, so a repetition is of no use until space is freed. Missing before 0.6.0.
+   * With outOfSpace: no quorum has room, so a repetition is of no use until space is freed.
    */
   protobuf_c_boolean is_quorum_full;
 };

@@ -27,7 +27,6 @@ typedef struct Raft__Host__V1__MoveTicket Raft__Host__V1__MoveTicket;
 typedef struct Raft__Host__V1__ReleaseResponse Raft__Host__V1__ReleaseResponse;
 typedef struct Raft__Host__V1__BackupStep Raft__Host__V1__BackupStep;
 typedef struct Raft__Host__V1__MarksResponse Raft__Host__V1__MarksResponse;
-typedef struct Raft__Host__V1__BackupRequest Raft__Host__V1__BackupRequest;
 typedef struct Raft__Host__V1__Shipment Raft__Host__V1__Shipment;
 typedef struct Raft__Host__V1__Parcel Raft__Host__V1__Parcel;
 typedef struct Raft__Host__V1__KnownGroups Raft__Host__V1__KnownGroups;
@@ -143,7 +142,7 @@ struct  Raft__Host__V1__Beat
   uint32_t leader_count;
   protobuf_c_boolean is_draining;
   /*
-   * The fields below came with 0.4.0. Its log completes no write.
+   * Its log completes no write.
    */
   protobuf_c_boolean is_stalled;
   /*
@@ -180,15 +179,15 @@ struct  Raft__Host__V1__Beat
   size_t n_superseded;
   uint64_t *superseded;
   /*
-   * As in raft.peer.v1.Generation. Wire version 1 has it among `superseded`.
+   * As in raft.peer.v1.Generation.
    */
   uint32_t attempt;
   /*
-   * The newest cluster version that it can read. Missing in wire version 1.
+   * The newest cluster version that it can read.
    */
   uint32_t cluster_version;
   /*
-   * The fields below came with 0.5.0. It is to give up all its replicas.
+   * It is to give up all its replicas.
    */
   protobuf_c_boolean is_retired;
   /*
@@ -196,27 +195,30 @@ struct  Raft__Host__V1__Beat
    */
   uint64_t deleted_count;
   /*
-   * The hosts that it can call, and the shortest recent round trip to each; 0 until that is measured. Missing in wire
-   * version 1.
+   * The hosts that it can call, and the shortest recent round trip to each; 0 until that is measured.
    */
   size_t n_reached;
   uint64_t *reached;
   size_t n_round_trip_microseconds;
   uint64_t *round_trip_microseconds;
   /*
-   * Of a host of actors: 0 not known, 1 enough, 2 no room for more actors or keys, 3 about to be killed. Missing in wire
-   * version 1.
+   * Of a host of actors: 0 not known, 1 enough, 2 no room for more actors or keys, 3 about to be killed.
    */
   uint32_t memory_level;
   /*
-   * Since 0.7.0, and only from a host of actors: the version of its service.
+   * The version of its program. A host of 0.8.0 names it only if it has actors.
    */
   protobuf_c_boolean has_service_version;
   uint32_t service_version;
+  /*
+   * The highest versions that its groups have. Both are 0 without groups, and from 0.8.0.
+   */
+  uint32_t cluster_version_in_use;
+  uint32_t service_version_in_use;
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close
@@ -274,16 +276,10 @@ struct  Raft__Host__V1__Question
    * For LIST_DELETED: how many names to leave out.
    */
   uint64_t skipped_count;
-  /*
-   * Only in wire version 1: see ReleasedWire+Hosts.swift.
-   */
-  uint32_t kind;
-  uint64_t deleted_from;
-  protobuf_c_boolean retires;
 };
 #define RAFT__HOST__V1__QUESTION__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__question__descriptor) \
-    , (char *)protobuf_c_empty_string, RAFT__HOST__V1__QUESTION__REQUEST__UNKNOWN, {0,NULL}, 0, 0, 0, 0, 0,NULL, 0, 0,NULL, 0,NULL, 0,NULL, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, RAFT__HOST__V1__QUESTION__REQUEST__UNKNOWN, {0,NULL}, 0, 0, 0, 0, 0,NULL, 0, 0,NULL, 0,NULL, 0,NULL, 0 }
 
 
 struct  Raft__Host__V1__Answer
@@ -321,13 +317,13 @@ struct  Raft__Host__V1__Answer
    */
   protobuf_c_boolean is_starting;
   /*
-   * The fields below came with 0.4.0. For a tombstone: the generation that has ended here, then its ancestors.
+   * For a tombstone: the generation that has ended here, then its ancestors.
    */
   size_t n_ended;
   uint64_t *ended;
   Raft__Host__V1__Memory *memory;
   /*
-   * The fields below came with 0.5.0. The replica has stopped because of its files.
+   * The replica has stopped because of its files.
    */
   protobuf_c_boolean is_damaged;
   /*
@@ -345,14 +341,10 @@ struct  Raft__Host__V1__Answer
    */
   size_t n_deleted;
   char **deleted;
-  /*
-   * Only in wire version 1: the same names, with a space between them.
-   */
-  char *deleted_names;
 };
 #define RAFT__HOST__V1__ANSWER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__answer__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, NULL, 0, 0,NULL, 0, 0, 0,NULL, (char *)protobuf_c_empty_string }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, {0,NULL}, {0,NULL}, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, NULL, 0, 0,NULL, 0, 0, 0,NULL }
 
 
 struct  Raft__Host__V1__Memory
@@ -447,28 +439,6 @@ struct  Raft__Host__V1__MarksResponse
     , {0,NULL} }
 
 
-/*
- * Only in wire version 1, in the place of a BackupStep.
- */
-struct  Raft__Host__V1__BackupRequest
-{
-  ProtobufCMessage base;
-  /*
-   * The id of the method of Backups, minus 20.
-   */
-  uint32_t kind;
-  uint64_t generation;
-  char *group;
-  /*
-   * `turn`, `read` or `marks`.
-   */
-  ProtobufCBinaryData body;
-};
-#define RAFT__HOST__V1__BACKUP_REQUEST__INIT \
- { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__backup_request__descriptor) \
-    , 0, 0, (char *)protobuf_c_empty_string, {0,NULL} }
-
-
 struct  Raft__Host__V1__Shipment
 {
   ProtobufCMessage base;
@@ -496,7 +466,7 @@ struct  Raft__Host__V1__Parcel
   size_t n_entries;
   ProtobufCBinaryData *entries;
   /*
-   * For each entry, the history of its message, which release 0.5.0 cannot read. Absent if none has one.
+   * For each entry, the history of its message. Absent if none has one.
    */
   size_t n_histories;
   ProtobufCBinaryData *histories;
@@ -739,25 +709,6 @@ Raft__Host__V1__MarksResponse *
 void   raft__host__v1__marks_response__free_unpacked
                      (Raft__Host__V1__MarksResponse *message,
                       ProtobufCAllocator *allocator);
-/* Raft__Host__V1__BackupRequest methods */
-void   raft__host__v1__backup_request__init
-                     (Raft__Host__V1__BackupRequest         *message);
-size_t raft__host__v1__backup_request__get_packed_size
-                     (const Raft__Host__V1__BackupRequest   *message);
-size_t raft__host__v1__backup_request__pack
-                     (const Raft__Host__V1__BackupRequest   *message,
-                      uint8_t             *out);
-size_t raft__host__v1__backup_request__pack_to_buffer
-                     (const Raft__Host__V1__BackupRequest   *message,
-                      ProtobufCBuffer     *buffer);
-Raft__Host__V1__BackupRequest *
-       raft__host__v1__backup_request__unpack
-                     (ProtobufCAllocator  *allocator,
-                      size_t               len,
-                      const uint8_t       *data);
-void   raft__host__v1__backup_request__free_unpacked
-                     (Raft__Host__V1__BackupRequest *message,
-                      ProtobufCAllocator *allocator);
 /* Raft__Host__V1__Shipment methods */
 void   raft__host__v1__shipment__init
                      (Raft__Host__V1__Shipment         *message);
@@ -850,9 +801,6 @@ typedef void (*Raft__Host__V1__BackupStep_Closure)
 typedef void (*Raft__Host__V1__MarksResponse_Closure)
                  (const Raft__Host__V1__MarksResponse *message,
                   void *closure_data);
-typedef void (*Raft__Host__V1__BackupRequest_Closure)
-                 (const Raft__Host__V1__BackupRequest *message,
-                  void *closure_data);
 typedef void (*Raft__Host__V1__Shipment_Closure)
                  (const Raft__Host__V1__Shipment *message,
                   void *closure_data);
@@ -881,7 +829,6 @@ extern const ProtobufCMessageDescriptor raft__host__v1__move_ticket__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__release_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__backup_step__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__marks_response__descriptor;
-extern const ProtobufCMessageDescriptor raft__host__v1__backup_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__shipment__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__parcel__descriptor;
 extern const ProtobufCMessageDescriptor raft__host__v1__known_groups__descriptor;

@@ -109,12 +109,12 @@ struct  Raft__Peer__V1__Hello
   protobuf_c_boolean takes_forwarded_batches;
   /*
    * The newest cluster version that the node can read, and the newest version of the program's commands that it can apply.
-   * Earlier releases, which do not say it, can read version 1.
+   * A node that cannot read version 7 is refused.
    */
   uint32_t version;
   uint32_t application_version;
   /*
-   * Whether the node is a witness. Earlier releases say it only in their replies to heartbeats.
+   * Whether the node is a witness.
    */
   protobuf_c_boolean is_witness;
   /*
@@ -129,14 +129,10 @@ struct  Raft__Peer__V1__Hello
    * A node that is about to bootstrap sends only this field. Its hello is always refused, so no member records it.
    */
   protobuf_c_boolean asks_about_recovery;
-  /*
-   * Only in wire version 1: `generation`, encoded as in a settings frame.
-   */
-  ProtobufCBinaryData superseded;
 };
 #define RAFT__PEER__V1__HELLO__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello__descriptor) \
-    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0, {0,NULL} }
+    , (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, 0 }
 
 
 /*
@@ -209,7 +205,7 @@ struct  Raft__Peer__V1__Revocations
    */
   ProtobufCBinaryData lists;
   /*
-   * What the sender's program holds after traps: see docs/reference/formats.md. Empty before 0.6.0.
+   * What the sender's program holds after traps: see docs/reference/formats.md.
    */
   ProtobufCBinaryData holds;
 };
@@ -336,7 +332,7 @@ struct  Raft__Peer__V1__AppendReply
   uint64_t sequence;
   /*
    * Only for ACCEPTED: nobody waits for these entries at the sender, so their commit needs no heartbeat of its own. The
-   * sender withdraws that by repeating the reply without it. Releases before 0.6.0 neither set nor read it.
+   * sender withdraws that by repeating the reply without it.
    */
   protobuf_c_boolean waives_notice;
 };
@@ -410,8 +406,7 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   uint64_t mark;
   /*
-   * Whether the node's log is out of disk space, so that it should not become leader. Below cluster version 5, it is also
-   * set with is_trapped, which earlier releases do not know.
+   * Whether the node's log is out of disk space, so that it should not become leader.
    */
   protobuf_c_boolean is_full;
   /*
@@ -424,7 +419,7 @@ struct  Raft__Peer__V1__HeartbeatReply
   uint64_t digest_index;
   uint64_t digest;
   /*
-   * In the place of digest_index if the node has taken the digest from a Codable state, so that earlier releases ignore it.
+   * In the place of digest_index if the node has taken the digest from a Codable state.
    */
   uint64_t coded_digest_index;
   /*
@@ -476,24 +471,24 @@ struct  Raft__Peer__V1__HeartbeatReply
   uint64_t *missing_peers;
   protobuf_c_boolean has_missing_peers;
   /*
-   * Whether the node is on probation, because it has lost the leadership through a fault. Before 0.8.0, also whether its disk is slow.
+   * Whether the node is on probation, because it has lost the leadership through a fault.
    */
   protobuf_c_boolean declines_leadership;
   /*
    * With has_missing_peers: the members that the node tests and whose links are not broken, and the shortest recent round trip
-   * to each, or 0 until that is measured. Empty before 0.7.0.
+   * to each, or 0 until that is measured.
    */
   size_t n_measured_peers;
   uint64_t *measured_peers;
   size_t n_round_trip_microseconds;
   uint32_t *round_trip_microseconds;
   /*
-   * The last entry that the node's state machine has applied. Meaningless unless has_last_applied, which is false before 0.8.0.
+   * The last entry that the node's state machine has applied. Meaningless unless has_last_applied.
    */
   uint64_t last_applied;
   protobuf_c_boolean has_last_applied;
   /*
-   * How long the node's disk takes for a write to its log; 0 before 0.8.0.
+   * How long the node's disk takes for a write to its log.
    */
   uint32_t write_milliseconds;
   /*
@@ -531,7 +526,7 @@ struct  Raft__Peer__V1__ReadIndexRequest
   uint64_t id;
   protobuf_c_boolean may_use_lease;
   /*
-   * The asker's incarnation. Without it, as from release 0.3.0, the leader answers only after a round of heartbeats.
+   * The asker's incarnation. Without it, the leader answers only after a round of heartbeats.
    */
   uint64_t incarnation;
 };
@@ -646,7 +641,7 @@ struct  Raft__Peer__V1__ForwardRequest
    */
   char *trace;
   /*
-   * An encoded CallerOrigin; empty if the caller has no connection, or the sender is older than 0.7.0.
+   * An encoded CallerOrigin; empty if the caller has no connection.
    */
   ProtobufCBinaryData caller_origin;
   /*
@@ -656,7 +651,7 @@ struct  Raft__Peer__V1__ForwardRequest
   size_t n_ends;
   uint32_t *ends;
   /*
-   * Whether the reply must name the entry that has applied the command. Only for a single command, from 0.8.0 on.
+   * Whether the reply must name the entry that has applied the command. Only for a single command.
    */
   protobuf_c_boolean wants_entry;
 };

@@ -106,11 +106,11 @@ package struct GroupList: Hashable, MappedMessage {
         /// Whether it waits before an entry, or cannot start, because its program has trapped.
         package var isTrapped = false
         package var durableZones: UInt64 = 0
-        /// The zone that its group records for it. Nil before 0.7.0.
+        /// The zone that its group records for it.
         package var recordedZone: String?
         /// Whether its newest configuration has two sets of voters, which ``voters`` lists together.
         package var isJoint = false
-        /// That of its group. 0 while it does not know that, and before 0.8.0.
+        /// That of its group. 0 while it does not know that.
         package var clusterVersion: UInt64 = 0
 
         package init(of group: String) { self.group = group }
@@ -121,7 +121,7 @@ package struct GroupList: Hashable, MappedMessage {
     package var replicas: [Replica] = []
     package var hasMore = false
     package var addresses: [String] = []
-    /// The hosts that do not answer this one. Empty before 0.6.0.
+    /// The hosts that do not answer this one.
     package var unreachableHosts: [NodeID] = []
     /// Why the host makes no progress.
     package var problem: String?
@@ -133,11 +133,10 @@ package struct GroupList: Hashable, MappedMessage {
     /// Whether its groups move by themselves.
     package var placesGroups = false
     package var isRetired = false
-    /// The hosts that it knows, itself among them. Empty before 0.6.0, and while it starts.
+    /// The hosts that it knows, itself among them. Empty while it starts.
     package var knownHosts: [NodeID] = []
-    /// The number of groups of a service of actors; 0 for other programs, and before 0.6.0.
+    /// The number of groups of a service of actors; 0 for other programs.
     package var fixedGroupCount: UInt64 = 0
-    /// Both are nil before 0.5.0.
     package var safeguards: Safeguards?
     package var certificates: MemberStatus.Certificates?
 

@@ -1,5 +1,5 @@
 internal import CProtobufC
-package import CRaftProtos
+internal import CRaftProtos
 package import Raft
 package import RaftTransport
 
@@ -59,9 +59,13 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         case .standby(.pause(let isOn)):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PAUSE_STANDBYS
             message.pause_standbys = isOn ? 1 : 0
-        case .version(let version, _):
+        case .version(let version):
             message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION
             message.version = UInt32(version.rawValue)
+        case .programVersion(let version):
+            message.change_case = RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION
+            message.version = UInt32(ClusterVersion.lowest.rawValue)
+            message.program_version = version
         }
         return withExtendedLifetime(arena) { ProtobufCodec.encode(message) }
     }
@@ -189,6 +193,8 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
                 request = .preferredZone(zone.isEmpty ? nil : zone)
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_DURABLE_ZONES:
                 request = .durableZones(Int(message.durable_zones))
+            case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION where message.program_version > 0:
+                request = .programVersion(message.program_version)
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_VERSION:
                 request = .version(ClusterVersion(rawValue: UInt16(clamping: message.version)))
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_MARK_STANDBY:
@@ -206,19 +212,6 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
                 ifUnchangedSince: message.seen_index == 0
                     ? nil : LogID(term: Term(message.seen_term), index: LogIndex(message.seen_index)))
         }
-    }
-}
-
-/// `raft.admin.v1.ChangeMembershipResponse`: the change is committed.
-package struct ChangeMembershipResponse: Hashable, MappedMessage {
-    /// Whether the entry that added a member has recorded its zone, and whether it is a witness.
-    package var hasRecordedPlace: Bool
-
-    package init(hasRecordedPlace: Bool = false) { self.hasRecordedPlace = hasRecordedPlace }
-
-    package static let format = MessageFormat(raft__admin__v1__change_membership_response__init, Self())
-    package mutating func map(_ message: inout Raft__Admin__V1__ChangeMembershipResponse, _ field: FieldMapper) {
-        field(&hasRecordedPlace, &message.has_recorded_place)
     }
 }
 

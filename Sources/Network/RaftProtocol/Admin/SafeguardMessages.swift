@@ -10,7 +10,7 @@ package struct Safeguards: Hashable, MappedMessage {
     package var generation: UInt64?
     package var attempt: UInt32 = 0
     package var authorities = "", revocations = "", identities = "", audit = ""
-    /// With the revocations that none of its lists names any more; nil before 0.6.0.
+    /// With the revocations that none of its lists names any more.
     package var allRevocations: String?
     /// Nil on a witness.
     package var backups: String?

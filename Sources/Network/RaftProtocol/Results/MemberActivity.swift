@@ -24,13 +24,13 @@ extension MemberStatus {
         package var scrubCount: UInt64 = 0
         package var damageCount: UInt64 = 0
         package var space = Space()
-        /// Empty on a node without keys, on one that does not serve yet, and in older releases.
+        /// Empty on a node without keys, and on one that does not serve yet.
         package var encodedPermissions: [UInt8] = []
 
         package init(uptime: Duration) { self.uptime = uptime }
     }
 
-    /// How much of its budget a key-value state uses. All is 0 on other nodes, and in older releases.
+    /// How much of its budget a key-value state uses. All is 0 on other nodes.
     package struct Space: Hashable, Sendable {
         /// The size that counts for the quota.
         package var stateBytes: UInt64 = 0

@@ -100,7 +100,7 @@ public struct MemberStatus: Hashable, Sendable {
         public var droppedCount: UInt64
         /// A problem that needs an operator's attention; nil if there is none.
         public var problem: String?
-        /// The texts of the `CertificateID`s that its listeners present; empty before 0.6.0.
+        /// The texts of the `CertificateID`s that its listeners present.
         package var inUse: [String] = []
         /// Whether it knows that one of those is revoked.
         package var isRevoked = false
@@ -151,9 +151,9 @@ public struct MemberStatus: Hashable, Sendable {
     public var supportedVersion = ClusterVersion.first
     /// Whether the node, as leader, raises the versions only on request (`--hold-cluster-version`).
     public var holdsVersion = false
-    /// The `Configuration.applicationVersion` of its program; nil before 0.6.0.
+    /// The `Configuration.applicationVersion` of its program.
     package var programVersion: UInt32?
-    /// The version and the build of its program, as `raft --version` prints them; nil before 0.3.0.
+    /// The version and the build of its program, as `raft --version` prints them.
     public var release: String?
     /// Whether the configuration is joint: a change of voters is in progress.
     public var isJoint: Bool
@@ -185,7 +185,7 @@ public struct MemberStatus: Hashable, Sendable {
     public var noLeaderReason: String?
     /// Why the node's last snapshot could not be made; nil once one has been.
     package var snapshotProblem: String?
-    /// Grows while the node's process writes or verifies snapshots; nil before 0.8.0.
+    /// Grows while the node's process writes or verifies snapshots.
     package var snapshotProgress: UInt64?
     /// Why the node serves no clients; nil while it does.
     public var unavailableReason: String?
@@ -197,9 +197,8 @@ public struct MemberStatus: Hashable, Sendable {
     package var activity: Activity?
     /// The node's regular backups; nil if it makes none.
     package var backups: Backups?
-    /// Nil before 0.5.0.
     package var safeguards: Safeguards?
-    /// The members that the node reaches. Nil unless it is a single node of 0.6.0 or later that leads or follows.
+    /// The members that the node reaches. Nil unless it is a single node that leads or follows.
     package var links: MemberLinks?
     /// Set only by the leader of an application.
     package var application: ApplicationStatus?

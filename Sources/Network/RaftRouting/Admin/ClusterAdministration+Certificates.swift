@@ -21,7 +21,7 @@ extension ClusterAdministration {
         }
     }
 
-    /// The revocations of one node, as they stand in a backup. A node before 0.7.0 refuses.
+    /// The revocations of one node, as they stand in a backup.
     package func readRevocations(of endpoint: String) async throws(RaftClientError) -> [UInt8] {
         var bytes: [UInt8] = []
         while true {

@@ -63,17 +63,8 @@ private final class GroupChannel: Channel {
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
         let inner = InGroupRequest(group: group, method: UInt32(method.id), request: request)
         do { return try await base.call(ClientMethods.inGroup, inner.encoded(), timeout: timeout) } catch {
-            guard error.code == .unimplemented, await isSingleNode(timeout: timeout) else { throw error }
+            guard error.code == .unimplemented else { throw error }
             throw RPCStatus(refusing: "this is a single node, and has no groups; leave out --group")
         }
-    }
-
-    /// An older host also lacks some methods, but not this one.
-    private func isSingleNode(timeout: Duration) async -> Bool {
-        let request = ListGroupsRequest(after: ListGroupsRequest.afterAll).encoded()
-        do { _ = try await base.call(ClientMethods.listGroups, request, timeout: min(timeout, .seconds(2))) } catch {
-            return error.code == .unimplemented
-        }
-        return false
     }
 }

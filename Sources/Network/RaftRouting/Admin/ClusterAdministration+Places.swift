@@ -7,8 +7,7 @@ extension ClusterAdministration {
     /// Adds a node as a learner, and records in the same entry where it runs and whether it is a witness. If the node is a
     /// member already, only its zone is set.
     ///
-    /// Needs a certificate of role `admin`. A leader of an earlier release, or of a cluster at version 1, only adds the
-    /// node. Then a second request sets the zone, and a witness is recorded when it says that it is one.
+    /// Needs a certificate of role `admin`.
     ///
     /// - Parameters:
     ///   - id: the id of the new node.
@@ -19,8 +18,7 @@ extension ClusterAdministration {
     ///   - waiting: whether to wait until the node has caught up and can be promoted.
     ///   - seen: makes the change only if the members are still those of this entry.
     ///   - timeout: the timeout of the whole call; nil for that of the client.
-    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but its zone could not be set or it
-    ///   has not caught up in time.
+    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but has not caught up in time.
     public func addMember(
         _ id: NodeID, at address: String, zone: String? = nil, isWitness: Bool = false, promotedWhenReady: Bool? = nil,
         waiting: Bool = false, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
@@ -29,18 +27,8 @@ extension ClusterAdministration {
         func timeLeft() -> Duration { max(deadline - clock.now, .milliseconds(1)) }
         let request = ConfigurationRequest.add(
             id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)
-        // The zone is set before the wait, which may take minutes and may time out.
-        let response = try await change(request, ifUnchangedSince: seen, timeout: timeLeft())
-        if let zone, !response.hasRecordedPlace {
-            do throws(RaftClientError) { try await setZone(of: id, to: zone, timeout: timeLeft()) } catch {
-                let outcome = error.code == .outcomeUnknown ? "may not be" : "is not"
-                throw RaftClientError(
-                    .outcomeUnknown,
-                    "node \(id) was added, but its zone \(outcome) set; to set it, run `raft member zone \(id) \(zone)`: \(error.message)",
-                    reason: error.reason
-                )
-            }
-        }
+        // Two calls, so that a wait that times out is told from a node that was not added.
+        try await change(request, ifUnchangedSince: seen, timeout: timeLeft())
         guard waiting else { return }
         do throws(RaftClientError) { try await change(request, waiting: true, timeout: timeLeft()) } catch {
             throw RaftClientError(

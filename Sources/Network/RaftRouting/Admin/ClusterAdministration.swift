@@ -89,16 +89,13 @@ extension ClusterAdministration {
             .membership(request), waiting: waiting, forced: forced, ifUnchangedSince: seen, timeout: timeout)
     }
 
-    @discardableResult
     package func change(
         _ request: ConfigurationRequest, waiting: Bool = false, forced: Bool = false,
         ifUnchangedSince seen: LogID? = nil,
         timeout: Duration? = nil
-    ) async throws(RaftClientError) -> ChangeMembershipResponse {
+    ) async throws(RaftClientError) {
         let request = ChangeMembershipRequest(request, waiting: waiting, forced: forced, ifUnchangedSince: seen)
-        return try await router.call(ClientMethods.changeMembership, request.encoded(), isRead: false, timeout) {
-            bytes throws(RPCStatus) in try ChangeMembershipResponse(decoding: bytes)
-        }
+        try await router.call(ClientMethods.changeMembership, request.encoded(), isRead: false, timeout) { _ in }
     }
 
     /// Transfers leadership to `target`, or to the most suitable voter. Returns once the old leader no longer leads.

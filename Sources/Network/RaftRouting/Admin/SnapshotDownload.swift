@@ -75,10 +75,6 @@ public struct SnapshotDownload {
                 "\(endpoint): requested snapshot \(id), but received snapshot \(piece.manifest.id) through \(piece.manifest.last)"
             )
         }
-        // A witness of an earlier release sends its snapshot.
-        if let reason = (try? SnapshotManifest(decoding: piece.manifest.bytes))?.unfitnessAsBackup {
-            throw RaftClientError(.refused, "\(endpoint): \(reason)")
-        }
         let left = piece.manifest.byteCount - offset
         guard piece.bytes.count <= left, !piece.bytes.isEmpty || left == 0 else {
             throw RaftClientError(

@@ -144,11 +144,10 @@ final class BatchAttempt: Sendable {
         let isRefused =
             !CallPolicy.mayHaveHappened(status)
             && CallPolicy.judge(status, isRead: true, endpoint: place.endpoint).isFinal
-        let isUnsupported = status.code == .unimplemented
         // The refusal of a batch says nothing about its calls.
-        let goesAlone = isRefused && (isUnsupported || calls.count > 1)
+        let goesAlone = isRefused && calls.count > 1
         let outcomes = (first..<calls.count).map { goesAlone ? Lane.Outcome.alone : failure(at: $0, status) }
-        settle(outcomes, from: first, end: isUnsupported ? .unsupported : isRefused ? .answered : .failed)
+        settle(outcomes, from: first, end: isRefused ? .answered : .failed)
     }
 
     private func failure(at position: Int, _ status: RPCStatus) -> Lane.Outcome {

@@ -88,8 +88,8 @@ package final class Lane: Sendable {
     }
 
     /// Returns whether the caller should make this call by itself. It must then call ``endBypass()``.
-    package func beginBypass(byteCount: Int, now: Duration) -> Bool {
-        rules.withLock { $0.beginBypass(byteCount: byteCount + kind.overheadBytes, now: now) }
+    package func beginBypass(byteCount: Int) -> Bool {
+        rules.withLock { $0.beginBypass(byteCount: byteCount + kind.overheadBytes) }
     }
 
     package func endBypass() { rules.withLock { $0.endBypass() } }

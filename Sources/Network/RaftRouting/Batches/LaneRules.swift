@@ -39,8 +39,6 @@ struct LaneRules<Call: Sendable> {
         case answered
         /// The node has failed all calls, or could not be asked. The waiting ones look for another.
         case failed
-        /// The node runs a release without batches.
-        case unsupported
     }
 
     private struct Waiting {
@@ -65,8 +63,6 @@ struct LaneRules<Call: Sendable> {
 
     /// Batches save little for fewer calls than this.
     static var busyCount: Int { 4 }
-    /// For how long calls go alone after ``End/unsupported``.
-    static var pause: Duration { .seconds(30) }
     /// The longest time for which an answered batch gathers the next calls.
     static var longestGathering: Duration { .milliseconds(5) }
     /// By how much the deadlines in a batch may differ if its calls cannot be repeated.
@@ -87,7 +83,6 @@ struct LaneRules<Call: Sendable> {
     private var gathering: Gathering?
     private var bypassCount = 0
     private var lastNumber = 0
-    private var pausedUntil = Duration.zero
 
     /// - Parameter attemptTimeout: nil if the calls cannot be repeated, so that their only attempt gets all their time. That
     ///   needs ``Pace/turns``.
@@ -108,13 +103,11 @@ struct LaneRules<Call: Sendable> {
 
     private var sendsAtOnce: Bool { pace == .rounds && sentCount < atOnceCount }
 
-    private func takes(byteCount: Int, now: Duration) -> Bool { byteCount <= maximumCallBytes && now >= pausedUntil }
-
     /// Returns whether a call should go alone without entering the lane, which is cheaper than a batch of one. It then counts
     /// as on its way until ``endBypass()``.
-    mutating func beginBypass(byteCount: Int, now: Duration) -> Bool {
+    mutating func beginBypass(byteCount: Int) -> Bool {
         let isBusy = !waiting.isEmpty || sentCount + bypassCount >= Self.busyCount
-        if isBusy, sentCount < Self.maximumSentCount, takes(byteCount: byteCount, now: now) { return false }
+        if isBusy, sentCount < Self.maximumSentCount, byteCount <= maximumCallBytes { return false }
         bypassCount += 1
         return true
     }
@@ -123,7 +116,7 @@ struct LaneRules<Call: Sendable> {
 
     /// Returns nil if the call waits, and there is nothing to do.
     mutating func add(_ call: Call, byteCount: Int, deadline: Duration, now: Duration) -> Departure? {
-        guard takes(byteCount: byteCount, now: now), canWait(until: deadline) else { return Departure(alone: [call]) }
+        guard byteCount <= maximumCallBytes, canWait(until: deadline) else { return Departure(alone: [call]) }
         let earlier = sharedDeadlines?.contains(deadline) == false ? depart(now) : nil
         waiting.append(Waiting(call: call, byteCount: byteCount, deadline: deadline))
         waitingBytes += byteCount
@@ -171,7 +164,6 @@ struct LaneRules<Call: Sendable> {
 
     mutating func end(_ number: Int, _ end: End, now: Duration) -> Departure {
         removeBatch(number)
-        if end == .unsupported { pausedUntil = now + Self.pause }
         guard end == .answered else {
             defer { clear() }
             return Departure(alone: waiting.map(\.call))

@@ -227,13 +227,9 @@ extension CallRouter {
         let request = ReportWritesRequest(nearest: nearest, count: report.count).encoded()
         leader.call(ClientMethods.reportWrites, request, timeout: options.readAttemptTimeout, endsInDoubt: false) {
             [directory] result in
-            let isUnwanted =
-                switch result {
-                case .success(let answer): (try? ReportWritesResponse(decoding: answer))?.isWanted != true
-                // Nodes of older releases do not have the method.
-                case .failure(let status): status.code == .unimplemented
-                }
-            if isUnwanted { directory.withLock { $0.reports.noteUnwanted(now: now) } }
+            guard case .success(let answer) = result, (try? ReportWritesResponse(decoding: answer))?.isWanted != true
+            else { return }
+            directory.withLock { $0.reports.noteUnwanted(now: now) }
         }
     }
 

@@ -101,9 +101,6 @@ private final class BorrowedChannel: ChannelWrapper, DirectChannel {
             return try await base.call(outer, inner, timeout: timeout, endsInDoubt: endsInDoubt)
         } catch {
             guard error.code == .unimplemented else { throw error }
-            guard method.purpose != .admin else {
-                throw RPCStatus(refusing: "this is a host of an earlier release, or a single node; upgrade every host")
-            }
             throw RPCStatus(refusing: "this is a single node, and has no groups; call it without `group(_:)`")
         }
     }

@@ -6,7 +6,7 @@ package struct GenerationChoice: Hashable, Sendable {
     /// What one node or host has answered.
     package struct Answer: Sendable {
         let endpoint: String
-        /// Nil if it has no data yet, or runs a release before 0.5.0. It then fits every generation.
+        /// Nil if it has no data yet. It then fits every generation.
         let generation: UInt64?
         let hasLeader: Bool
         /// Why its connection rules it out: see `GenerationWatch.refusal(at:)`.

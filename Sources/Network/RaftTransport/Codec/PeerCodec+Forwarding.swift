@@ -147,7 +147,7 @@ extension PeerCodec {
         {
             return ForwardReply(id: body.id, result: .failure(.quorumFull(text)))
         }
-        let isHeld = body.is_held != 0 || ReleasedWire.isHold(text)
+        let isHeld = body.is_held != 0
         return ForwardReply(
             id: body.id,
             result: .failure(

@@ -65,7 +65,7 @@ extension PeerCodec {
             body.needed_state = heartbeat.neededState?.rawValue ?? 0
             body.last_applied = heartbeat.lastApplied?.rawValue ?? 0
             body.has_last_applied = heartbeat.lastApplied == nil ? 0 : 1
-            body.takes_passed_on = heartbeat.takesPassedOn ? 1 : 0
+            body.takes_passed_on = heartbeat.acceptsRelayed ? 1 : 0
             var zone = heartbeat.zone.map { Array($0.utf8CString) } ?? []
             var reached = heartbeat.reached.map(\.rawValue)
             var missing = (heartbeat.missingPeers ?? []).map(\.rawValue)
@@ -200,7 +200,7 @@ extension PeerCodec {
                     isRejected: body.is_rejected != 0, mark: body.mark, isFull: body.is_full != 0,
                     digest: body.digest_index == 0
                         ? nil : StateDigest(index: LogIndex(body.digest_index), value: body.digest),
-                    zone: zone.isEmpty ? nil : zone, takesPassedOn: body.takes_passed_on != 0)
+                    zone: zone.isEmpty ? nil : zone, acceptsRelayed: body.takes_passed_on != 0)
                 if body.digest_scope != 0, body.coded_digest_index != 0 {
                     reply.digest = StateDigest(index: LogIndex(body.coded_digest_index), value: body.digest)
                     reply.digest?.scope = body.digest_scope

@@ -35,12 +35,12 @@ package enum PeerCodec {
             body.is_transfer = vote.isTransfer ? 1 : 0
             pack(&body, as: RAFT__PEER__V1__PEER_REQUEST__BODY_VOTE, to: &bytes)
         case .append(let append):
-            guard !append.passOn.isEmpty || !append.traced.isEmpty else {
-                return encode(append, passOn: nil, traced: nil, to: &bytes, compress)
+            guard !append.relayTargets.isEmpty || !append.traced.isEmpty else {
+                return encode(append, relayTargets: nil, traced: nil, to: &bytes, compress)
             }
-            let arena = MessageArena(budget: append.passOn.count * 128 + append.traced.count * 1024)
+            let arena = MessageArena(budget: append.relayTargets.count * 128 + append.traced.count * 1024)
             let neighbours = arena.repeated(
-                append.passOn.map { neighbour in
+                append.relayTargets.map { neighbour in
                     var field = Raft__Peer__V1__Neighbour()
                     raft__peer__v1__neighbour__init(&field)
                     field.node = neighbour.node.rawValue
@@ -56,7 +56,7 @@ package enum PeerCodec {
                     field.trace = arena.string(entry.span.text)
                     return field
                 })
-            encode(append, passOn: neighbours, traced: traced, to: &bytes, compress)
+            encode(append, relayTargets: neighbours, traced: traced, to: &bytes, compress)
             withExtendedLifetime(arena) {}
         case .snapshot(let snapshot):
             var body = Raft__Peer__V1__SnapshotRequest()
@@ -66,7 +66,7 @@ package enum PeerCodec {
             body.stream = snapshot.stream.rawValue
             body.offset = snapshot.offset
             body.checksum = snapshot.checksum
-            body.carrier = snapshot.carrier?.rawValue ?? 0
+            body.carrier = snapshot.relay?.rawValue ?? 0
             let compressed = snapshot.bytes.isEmpty ? nil : compress?(snapshot.bytes)
             let piece = compressed ?? snapshot.bytes
             ProtobufCodec.lending(snapshot.manifest.encoded) { manifest in
@@ -128,11 +128,11 @@ package enum PeerCodec {
     }
 
     /// - Parameters:
-    ///   - neighbours: The field for `append.passOn`. It must stay valid during the call.
+    ///   - neighbours: The field for `append.relayTargets`. It must stay valid during the call.
     ///   - traced: The field for `append.traced`, likewise.
     private static func encode(
         _ append: AppendRequest,
-        passOn neighbours: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__Neighbour>?>?,
+        relayTargets neighbours: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__Neighbour>?>?,
         traced: UnsafeMutablePointer<UnsafeMutablePointer<Raft__Peer__V1__TracedEntry>?>?,
         to bytes: inout [UInt8], _ compress: (([UInt8]) -> [UInt8]?)?
     ) {
@@ -145,8 +145,8 @@ package enum PeerCodec {
         body.previous_term = append.previous.term.rawValue
         body.previous_index = append.previous.index.rawValue
         body.leader_commit = append.leaderCommit.rawValue
-        body.carrier = append.carrier?.rawValue ?? 0
-        body.n_pass_on = append.passOn.count
+        body.carrier = append.relay?.rawValue ?? 0
+        body.n_pass_on = append.relayTargets.count
         body.pass_on = neighbours
         body.n_traced = append.traced.count
         body.traced = traced
@@ -289,7 +289,7 @@ package enum PeerCodec {
         var request = SnapshotRequest(
             term: Term(body.term), leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
             manifest: manifest, offset: body.offset, checksum: body.checksum, bytes: piece)
-        if body.carrier != 0 { request.carrier = NodeID(body.carrier) }
+        if body.carrier != 0 { request.relay = NodeID(body.carrier) }
         return request
     }
 
@@ -317,10 +317,10 @@ package enum PeerCodec {
         var request = AppendRequest(
             term: term, leader: try node(body.leader), stream: StreamID(rawValue: body.stream),
             sequence: body.sequence, previous: previous, leaderCommit: LogIndex(body.leader_commit), entries: batches)
-        if body.carrier != 0 { request.carrier = NodeID(body.carrier) }
+        if body.carrier != 0 { request.relay = NodeID(body.carrier) }
         for field in UnsafeBufferPointer(start: body.pass_on, count: body.n_pass_on) {
             guard let field = field?.pointee else { continue }
-            request.passOn.append(
+            request.relayTargets.append(
                 .init(
                     node: try node(field.node), stream: StreamID(rawValue: field.stream), sequence: field.sequence))
         }

@@ -27,7 +27,6 @@ extension Hello {
     public var protobuf: [UInt8] { PeerCodec.encode(self) }
 
     /// - Throws: `RaftError.Code.corrupt` if the bytes are no such message.
-    @_disfavoredOverload  // `Hello.init` alone names the other one in released programs.
     public init(protobuf bytes: [UInt8]) throws(RaftError) {
         do { self = try PeerCodec.decodeHello(bytes) } catch { throw RaftError(.corrupt, error.message) }
     }

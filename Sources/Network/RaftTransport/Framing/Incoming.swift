@@ -20,12 +20,12 @@ struct PeerSettings: Hashable {
     var maximumMessageBytes: UInt32
     var maximumCalls: UInt32
     var streamCredit: UInt32
-    /// The sender's cluster; empty between members, and from releases before 0.3.0.
+    /// The sender's cluster; empty between members, and from a client that names none.
     var cluster: [UInt8] = []
 
-    /// See ``GenerationDemand``; empty between members, and from releases before 0.5.0.
+    /// See ``GenerationDemand``; empty between members, and from a client that names none.
     var generation: [UInt8] = []
-    var version = WireVersion.first
+    var version = WireVersion.unnamed
 
     /// What a connection keeps. It is read for every message, and has no references to count.
     struct Limits: Equatable {

@@ -150,7 +150,7 @@ struct MessageAssembler {
                 settings.cluster = payload.readBytes(length: Int(count)) ?? []
                 let length: UInt32? = payload.readInteger(endianness: .little)
                 settings.generation = payload.readBytes(length: Int(length ?? 0)) ?? []
-                settings.version = max(WireVersion(number: payload.readInteger(endianness: .little) ?? 0), .first)
+                settings.version = max(WireVersion(number: payload.readInteger(endianness: .little) ?? 0), .unnamed)
             }
             return .settings(settings)  // later versions may append fields, which are ignored
         case .ping: return .ping(try word(UInt64.self))

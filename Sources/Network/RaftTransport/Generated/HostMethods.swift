@@ -7,7 +7,6 @@ package enum HostMethods {
     package static let beginMove = Method(id: 6, name: "raft.host.v1.Host/BeginMove", purpose: .peer, roles: [.peer])
     package static let resume = Method(id: 7, name: "raft.host.v1.Host/Resume", purpose: .peer, roles: [.peer])
     package static let inGroup = Method(id: 8, name: "raft.host.v1.Host/InGroup", purpose: .peer, roles: [.peer])
-    package static let backup = Method(id: 9, name: "raft.host.v1.Host/Backup", purpose: .peer, roles: [.peer])
     package static let release = Method(id: 11, name: "raft.host.v1.Host/Release", purpose: .peer, roles: [.peer])
     package static let relay = Method(id: 30, name: "raft.host.v1.Host/Relay", purpose: .peer, roles: [.peer])
     package static let requestTurn = Method(
@@ -34,7 +33,6 @@ package enum HostMethods {
         .init(method: beginMove, kind: .unary, request: "raft.Empty", response: "raft.host.v1.MoveTicket"),
         .init(method: resume, kind: .unary, request: "raft.host.v1.MoveTicket", response: "raft.Empty"),
         .init(method: inGroup, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
-        .init(method: backup, kind: .unary, request: "raft.host.v1.BackupRequest", response: "raft.InnerResponse"),
         .init(
             method: release, kind: .unary, request: "raft.host.v1.ReleaseResponse",
             response: "raft.host.v1.ReleaseResponse"),

@@ -15,8 +15,6 @@ package struct CallerOrigin: Sendable {
     private var names = ""
     /// The member that has passed the call on.
     private var member: String?
-    /// Further fields of an audit record.
-    private var callerFields: [(String, String)] = []
     /// `raft.peer.v1.CallerOrigin`; empty if the caller's certificate is unknown.
     package private(set) var encoded: [UInt8] = []
 
@@ -38,19 +36,10 @@ package struct CallerOrigin: Sendable {
 
     /// The origin of a call that a member has passed on.
     init(decoding bytes: [UInt8], via member: Principal) throws(RPCStatus) {
-        // Before 0.7.0 a member sent only the caller's name. The audit log then describes that member's connection.
+        // For a caller without a connection, the audit log describes that of the member.
         self = bytes.isEmpty ? member.origin : try Self.decode(bytes)
         self.member = member.uri
         encoded = bytes
-    }
-
-    /// The released records of a node describe the connection of the member that has forwarded, so the caller gets further fields.
-    func asRecordedByNode(via member: Principal) -> CallerOrigin {
-        var origin = member.origin
-        origin.member = member.uri
-        origin.encoded = encoded
-        if !encoded.isEmpty { origin.callerFields = fields.filter { $0.0 != "via" }.map { ("caller_" + $0, $1) } }
-        return origin
     }
 
     /// For calls from several connections that travel together.
@@ -69,7 +58,7 @@ package struct CallerOrigin: Sendable {
         return [
             ("via", member), ("address", address), ("certificate", names), ("serial", leaf.id.serial),
             ("issuer", leaf.issuer),
-        ].compactMap { name, value in value.map { (name, $0) } } + callerFields
+        ].compactMap { name, value in value.map { (name, $0) } }
     }
 
     /// The result has at most 4 KiB, because every release decodes a forwarded write within 16 KiB.

@@ -25,13 +25,13 @@ enum HostMoves {
             })
     }
 
-    /// Lets a dialled session move. One to a host of an older release stays where it is.
+    /// Lets a dialled session move.
     static func enable(for session: HostWire.Session, timeout: Duration) {
         session.dialled?.moveBeforeExpiry { [weak session] next, done in
             guard let current = session?.dialled, session?.isMoving == false else { return done(false) }
-            current.callMember(HostMethods.beginMove, [], timeout: timeout) { result in
+            current.call(HostMethods.beginMove, [], timeout: timeout) { result in
                 guard case .success(let ticket) = result else { return done(false) }
-                next.callMember(HostMethods.resume, ticket, timeout: timeout) { done($0.failure == nil) }
+                next.call(HostMethods.resume, ticket, timeout: timeout) { done($0.failure == nil) }
             }
         } didMove: { [weak session] in
             session?.moved()

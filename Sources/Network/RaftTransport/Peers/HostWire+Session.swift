@@ -28,7 +28,6 @@ extension HostWire {
         package func send(_ bytes: [UInt8], isBulk: Bool) {
             let lane = isBulk ? bulk : light
             guard let stream = (dialled == nil ? nil : lane.next) ?? lane.stream else { return }
-            let bytes = stream.outbox.wireVersion == .first ? ReleasedWire.batch.toReleased(bytes) : bytes
             // The host that has accepted the connection sends only replies.
             let isSent = isBulk && dialled == nil ? stream.sendReply(bytes) : stream.send(bytes)
             guard !isSent, !stream.isEnded else { return }
@@ -83,8 +82,7 @@ extension HostWire {
             let lane = lane(of: stream)
             guard stream !== lane.next else { return lane.held.append(message) }
             stream.consumed(message.count)
-            let batch = stream.outbox.wireVersion == .first ? ReleasedWire.batch.fromReleased(message) : message
-            listener?.received(batch, isBulk: lane === bulk)
+            listener?.received(message, isBulk: lane === bulk)
         }
 
         package func streamFinished(_ stream: RPCStream) {

@@ -44,7 +44,6 @@ package final class HostWire: Sendable {
                 call.fail(RPCStatus(.permissionDenied, Self.unlisted(host)))
             }
         }
-        ReleasedWire.offerBackup(in: &table)
         table.register(PeerService.hello(.peer)) {
             $0.fail(RPCStatus(.failedPrecondition, "this is a host of many groups, and takes no single nodes"))
         }

@@ -130,7 +130,7 @@ final class PeerConnection: @unchecked Sendable {
 
     private func make(_ call: Call, on connection: RPCConnection) {
         let left = Duration.nanoseconds(max(1_000_000, (call.deadline - .now()).nanoseconds))
-        connection.callMember(PeerMethods.forwardToLeader, call.request, timeout: left) { [self] result in
+        connection.call(PeerMethods.forwardToLeader, call.request, timeout: left) { [self] result in
             callCount -= 1
             endIfUnused()
             call.completion(result)
@@ -144,7 +144,7 @@ final class PeerConnection: @unchecked Sendable {
         case .failure(let status): end(status.message)
         case .success(let connection):
             let hello = PeerCodec.encode(receiver.hello, generation: SupersededList.of(receiver))
-            connection.callMember(PeerService.hello(purpose), hello, timeout: timeout) {
+            connection.call(PeerService.hello(purpose), hello, timeout: timeout) {
                 [self] result in
                 greeted(result, connection, timeout: timeout)
                 moveBeforeExpiry(timeout: timeout)
@@ -192,7 +192,7 @@ final class PeerConnection: @unchecked Sendable {
         guard case .open(let connection, let known) = phase else { return }
         connection.moveBeforeExpiry { [weak self] next, done in
             guard let self else { return done(false) }
-            next.callMember(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
+            next.call(PeerService.hello(purpose), PeerCodec.encode(receiver.hello), timeout: timeout) {
                 [receiver] result in
                 guard let hello = try? PeerCodec.decodeHello(result.get()) else { return done(false) }
                 // The links have told their observers which incarnation answers.

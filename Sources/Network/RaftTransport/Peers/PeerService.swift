@@ -87,7 +87,7 @@ enum PeerService {
         guard let entry = find(caller.method), case .unary(let handler) = entry.service else {
             throw RPCStatus(.unimplemented, "calls of \"\(caller.method)\" cannot be forwarded")
         }
-        var principal = try callers.admit(caller.identity, origin: caller.origin, via: call.principal)
+        let principal = try callers.admit(caller.identity, origin: caller.origin, via: call.principal)
         guard entry.method.admits(principal) else {
             throw RPCStatus(.permissionDenied, "\(entry.method.name) is not for \(principal)")
         }
@@ -97,7 +97,6 @@ enum PeerService {
         if let reason = standing.refusal(of: request.sender, forAdministrator: principal.role == .admin) {
             throw RPCStatus(.failedPrecondition, reason)
         }
-        principal.origin = principal.origin.asRecordedByNode(via: call.principal)
         handler(ServerCall(entry.method, principal: principal, request: request.payload, forwardedBy: call))
     }
 

@@ -37,7 +37,11 @@ package enum RecoveredMembers {
             dial.begin(timeout: timeout) { $0.node == member.id ? nil : "it is not node \(member.id)" }
         }
         guard let connection else { return false }
-        let answer = await connection.callMember(PeerMethods.hello, PeerCodec.recoveryQuestion, timeout: timeout)
+        let answer = await withCheckedContinuation { caller in
+            connection.call(PeerMethods.hello, PeerCodec.recoveryQuestion, timeout: timeout) {
+                caller.resume(returning: $0)
+            }
+        }
         await connection.close()
         return HelloRefusal(decoding: answer.failure?.details ?? []) == .recovered
     }

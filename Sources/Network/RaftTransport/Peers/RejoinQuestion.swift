@@ -3,7 +3,7 @@ internal import Raft
 /// How a member with damaged data asks its leader whether it may set that aside.
 ///
 /// It may not know any address, so it asks whoever calls: it refuses each hello with the question in its details. A
-/// leader that agrees calls `TakeBack` on the same connection. Earlier releases see an ordinary refusal.
+/// leader that agrees calls `TakeBack` on the same connection.
 package enum RejoinQuestion {
     /// Marks a connection that has carried the question.
     private final class Asked: Sendable {}
@@ -45,6 +45,6 @@ package enum RejoinQuestion {
             connection.server.cluster == receiver.hello.cluster,
             receiver.peerHooks?.takesBack(peer, token) == true
         else { return }
-        connection.callMember(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
+        connection.call(PeerMethods.takeBack, [], timeout: timeout) { _ in withExtendedLifetime(connection) {} }
     }
 }

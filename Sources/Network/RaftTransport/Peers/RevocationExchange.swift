@@ -48,7 +48,6 @@ package final class RevocationExchange: Sendable {
     let fence: SelfFence
     private let contexts: [TLSContext]
     private let logger: Logger
-    private let older = Locked<Set<NodeID>>([])
     private let holds = Locked<HoldExchange?>(nil)
     private let worker: any Loop
     private let startedEmpty = Locked(false)
@@ -114,10 +113,6 @@ package final class RevocationExchange: Sendable {
 
     // MARK: Connections
 
-    /// The members that lacked this method when they last answered, and so run a release before 0.5.0. It is the first call on
-    /// each connection, so its answer arrives before any vote of that member.
-    package var olderMembers: Set<NodeID> { older.withLock { $0 } }
-
     package func carry(_ exchange: HoldExchange) { holds.withLock { $0 = exchange } }
 
     private func holdReport(for member: Principal) -> [UInt8] {
@@ -127,10 +122,6 @@ package final class RevocationExchange: Sendable {
 
     private func take(holdReport: [UInt8], from member: Principal) {
         if let id = member.node { holds.withLock { $0 }?.receive(holdReport, from: id) }
-    }
-
-    private func heard(_ member: NodeID?, isOlder: Bool) {
-        if let member { older.withLock { $0 = isOlder ? $0.union([member]) : $0.subtracting([member]) } }
     }
 
     /// Learns the lists of a member, and then calls `done` on any thread.
@@ -149,7 +140,6 @@ package final class RevocationExchange: Sendable {
         table.register(PeerMethods.revocations) { [self] call in
             do throws(RPCStatus) {
                 let request = try Message.decode(call.request)
-                heard(call.principal.node, isOlder: false)
                 take(holdReport: request.holds, from: call.principal)
                 let isFirst = callers.withLock { $0.insert(call.principal).inserted }
                 take(request.lists, from: call.principal, atOnce: isFirst && startedEmpty.withLock { $0 }) { [self] in
@@ -177,7 +167,6 @@ package final class RevocationExchange: Sendable {
     /// - Parameter sent: the own version that the other side has.
     private func ask(_ sockets: SocketSeries, known: UInt64, sent: UInt64) {
         let (own, socket, server) = (own, sockets.current, sockets.server)
-        let version = socket.outbox.wireVersion
         let isNew = own.version != sent
         let request = Message(
             known: isNew ? 0 : known, version: own.version, lists: isNew ? own.lists : [],
@@ -186,14 +175,10 @@ package final class RevocationExchange: Sendable {
             PeerMethods.revocations, request.encoded, deadline: .now() + .seconds(30), endsInDoubt: false)
         call.onCompletion { [self, weak sockets, eventLoop = socket.channel.eventLoop] result in
             let answer = try? Message.decode(result.get())
-            // Earlier releases have no such method.
-            let isOld = result.failure?.code == .unimplemented
-            if answer != nil || isOld {
-                heard(server.node, isOlder: isOld && version == .first)
-                take(holdReport: answer?.holds ?? [], from: server)
-                take(answer?.lists ?? [], from: server)
+            if let answer {
+                take(holdReport: answer.holds, from: server)
+                take(answer.lists, from: server)
             }
-            guard !isOld else { return }
             // After a change there, it may take lists that it has ignored before.
             let hasTaken = answer.map { isNew || $0.version == known } ?? false
             eventLoop.scheduleTask(in: Self.interval) { [self, weak sockets] in

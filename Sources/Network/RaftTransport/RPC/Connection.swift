@@ -144,7 +144,7 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
             maximumMessageBytes: UInt32(clamping: limits.maximumMessageBytes),
             maximumCalls: UInt32(clamping: limits.maximumCallsInFlight),
             streamCredit: UInt32(clamping: limits.streamCredit), cluster: cluster, generation: generations?.own ?? [],
-            version: limits.wireVersion)
+            version: .current)
         sendUrgent(.init(type: .settings, stream: 0, head: .bytes(settings.head)))
     }
 
@@ -397,13 +397,15 @@ final class Connection: ChannelInboundHandler, @unchecked Sendable {
         if case .settings(let settings) = incoming {
             guard self.settings == nil else { throw MalformedFrame("a second settings frame") }
             guard settings.cluster.isEmpty || settings.cluster == cluster else { return refuse(settings) }
+            guard !cluster.isEmpty || settings.version >= .current else {
+                return refuse("\(principal) \(SupportedVersions.refusalOfEarlierRelease)", code: .failedPrecondition)
+            }
             if let refusal = generations?.refusal(settings.generation) {
                 // The other side refuses too, so no call is served.
                 isUnread = true
                 return fail(refusal)
             }
             self.settings = settings.limits
-            outbox.wireVersion = min(settings.version, limits.wireVersion)
             if !isServer {
                 if !greets { sendSettings() }
                 ping()

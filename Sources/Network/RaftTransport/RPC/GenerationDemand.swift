@@ -48,7 +48,7 @@ extension GenerationDemand {
 /// One side's part in that exchange.
 struct GenerationExchange {
     let own: [UInt8]
-    /// Takes the other side's bytes, which are empty before release 0.5.0.
+    /// Takes the other side's bytes, which are empty if it names no generation.
     let refusal: ([UInt8]) -> String?
 
     static func serving(_ generation: ClusterGeneration) -> GenerationExchange {

@@ -45,7 +45,6 @@ final class Outbox: Sendable {
     let isInDoubt = Atomic<Bool>(false)
     /// The shortest recent round trip in nanoseconds; 0 before the first measurement.
     let roundTrip = Atomic<Int64>(0)
-    private let wireNumber = Atomic(WireVersion.newest.number)
     /// The connection's event loop; nil when there is no connection.
     private let loop: (any EventLoop)?
     /// Receives the commands instead of a connection: see ``DirectService``.
@@ -65,12 +64,6 @@ final class Outbox: Sendable {
         loop = nil
         memory = nil
         self.taker = taker
-    }
-
-    /// The version on which both sides have agreed. Members make no call before it is known.
-    var wireVersion: WireVersion {
-        get { WireVersion(number: wireNumber.load(ordering: .relaxed)) }
-        set { wireNumber.store(newValue.number, ordering: .relaxed) }
     }
 
     func attach(_ connection: Connection) { state.withLock { $0.connection = connection } }

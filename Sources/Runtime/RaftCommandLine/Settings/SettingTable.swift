@@ -232,7 +232,7 @@ package enum SettingTable {
         static let settings = [
             Setting(
                 "--hold-cluster-version", .all, .on { $0.process.node.raisesClusterVersion = false },
-                "Keep the version of the cluster while this node leads, so that an upgrade can be taken back. `raft cluster version` shows and raises it."
+                "Keep the versions of the cluster and of the program while this node leads, so that an upgrade can be taken back. `raft cluster version` and `raft program version` raise them."
             ),
             Setting(
                 "--promote-learners", .node, .on { $0.process.node.promotesLearners = true },

@@ -92,7 +92,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     where Machine.Output: ReplicatedOutput {
         let span = tracer?.begin(ClientMethods.propose.name)
         var bytes: [UInt8] = []
-        DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
+        command.encode(into: &bytes)
         let output = try await propose(encoded: bytes, in: span, timeout: timeout)
         do { return try Machine.Output(decoding: output[...]) } catch {
             throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
@@ -186,7 +186,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
                 let response = try await waits.ask(request, in: groupName, timeout: min(left, longest))
                 guard !response.answer.isEmpty else { continue }
                 guard response.answer == request.known || response.index == last?.index else { return response }
-                // The query depends on more than the state, or a node of 0.3.0 takes NaN for a change.
+                // The query depends on more than the state.
                 try? await client.clock.pause(min(left, .milliseconds(250)))
                 if response.answer != request.known { return response }
             } catch {

@@ -15,20 +15,18 @@ extension MachineCall {
         var decoded: [Machine.Command]? = screen == nil ? nil : []
         var buffer: [UInt8] = []
         scope.run(refusingThrough: responder) {
-            node.codingCommands {
-                for (position, request) in requests.enumerated() {
-                    scope.enter(position)
-                    do throws(RPCStatus) {
-                        // Decoding an oversized command can take so long that it counts as a hang.
-                        try node.check(commandBytes: request.command.count)
-                        if let held = traps?.refusal(of: request.command, for: Machine.self) {
-                            throw RPCStatus(held)
-                        }
-                        commands.append(try admit(request, noting: &decoded, buffer: &buffer))
-                        refusals.append(nil)
-                    } catch {
-                        refusals.append(error)
+            for (position, request) in requests.enumerated() {
+                scope.enter(position)
+                do throws(RPCStatus) {
+                    // Decoding an oversized command can take so long that it counts as a hang.
+                    try node.check(commandBytes: request.command.count)
+                    if let held = traps?.refusal(of: request.command, for: Machine.self) {
+                        throw RPCStatus(held)
                     }
+                    commands.append(try admit(request, noting: &decoded, buffer: &buffer))
+                    refusals.append(nil)
+                } catch {
+                    refusals.append(error)
                 }
             }
         }
@@ -57,9 +55,7 @@ extension MachineCall {
             loop.post(
                 Block {
                     scope.run(refusingThrough: nil) {
-                        DataForm.$allowsBytes.withValue(.always) {
-                            responder.respond(replies, besides: refusals, scope)
-                        }
+                        responder.respond(replies, besides: refusals, scope)
                     }
                 })
         }
@@ -85,11 +81,10 @@ extension MachineCall {
             throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
         if let refusal = node.admissionRefusal(of: command) { throw RPCStatus(refusal) }
-        var encoded = EncodedCommand(
+        let encoded = EncodedCommand(
             slice: try encode(command, decodedFrom: request.command, in: &buffer),
             requiredVersion: command.requiredVersion,
             session: request.session)
-        encoded.requiredFeature = command.requiredFeature
         decoded?.append(command)
         return encoded
     }

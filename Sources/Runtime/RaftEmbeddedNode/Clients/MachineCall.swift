@@ -80,6 +80,5 @@ extension ServingNode {
             ofUndecodable: subject, version: raft.withStatus { $0.applicationVersion }, because: final.message)
         return refusal.map { RPCStatus($0) } ?? final
     }
-    func codingCommands(_ body: () -> Void) { raft.codingCommands(body) }
     fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }
 }

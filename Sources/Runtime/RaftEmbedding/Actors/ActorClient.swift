@@ -61,7 +61,7 @@ public final class ActorClient<Service: ActorService>: Sendable {
     ///   - limit: 1 or more. A page with fewer ids is the last.
     ///   - timeout: for each call to a group.
     /// - Throws: `RaftClientError.Code.unavailable` if any group has no leader in time, `RaftClientError.Code.notAuthorized`, and
-    ///   `RaftClientError.Code.refused` for an unknown kind or a host of 0.4.0.
+    ///   `RaftClientError.Code.refused` for an unknown kind.
     public func ids(
         of type: (some ReplicatedActor).Type, after: String? = nil, limit: Int = 1000, timeout: Duration? = nil
     ) async throws(RaftClientError) -> [String] {

@@ -127,12 +127,10 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
             leaders.append((name, leader))
         }
         // A group that cannot answer must not keep the others paused through attempt after attempt.
-        guard
-            try marks(of: leaders, after: HostMethods.readMarks, within: Self.callTimeout)?.allSatisfy(\.isEmpty)
-                == false,
-            let earlier = try marks(of: leaders, after: HostMethods.pauseMessages, within: Self.callTimeout),
-            let marks = try marks(of: leaders, after: HostMethods.keepSnapshot, within: Self.buildTimeout)
+        guard try !marks(of: leaders, after: HostMethods.readMarks, within: Self.callTimeout).allSatisfy(\.isEmpty)
         else { return }
+        let earlier = try marks(of: leaders, after: HostMethods.pauseMessages, within: Self.callTimeout)
+        let marks = try marks(of: leaders, after: HostMethods.keepSnapshot, within: Self.buildTimeout)
         guard let gaps = DeliveryProgress.gaps(in: marks, after: earlier) else {
             throw RaftError(.unavailable, "messages between actors have arrived meanwhile, as after an election")
         }
@@ -140,10 +138,10 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
         self.gaps = gaps
     }
 
-    /// Has all leaders take a step at once, and returns their marks in order. Nil if one of them is too old for it.
+    /// Has all leaders take a step at once, and returns their marks in order.
     private func marks(
         of leaders: [(group: String, host: NodeID)], after step: RaftTransport.Method, within timeout: Duration
-    ) throws -> [DeliveryProgress]? {
+    ) throws -> [DeliveryProgress] {
         typealias Answers = [Int: Result<[UInt8], RPCStatus>]
         let answers: Answers = try onHostLoop(within: timeout) { [service] done in
             let all = Locked<Answers>([:])
@@ -157,7 +155,6 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
                 }
             }
         }
-        guard !answers.values.contains(where: { $0.failure?.code == .unimplemented }) else { return nil }
         return try answers.sorted { $0.key < $1.key }.map { place, answer in
             let (name, leader) = leaders[place]
             let bytes = try answer.mapError {
@@ -235,10 +232,7 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
         let result: Result<[UInt8], RPCStatus> = try onHostLoop(within: timeout) { [service] in
             service.call(other, method, request, within: timeout, $0)
         }
-        return try result.mapError {
-            let reason = $0.code == .unimplemented ? "its release takes no part in backups; upgrade it" : $0.message
-            return RaftError(.unavailable, "host \(other): \(reason)")
-        }.get()
+        return try result.mapError { RaftError(.unavailable, "host \(other): \($0.message)") }.get()
     }
 
     /// Blocks until `work` has passed on its result, or the backup is stopped.

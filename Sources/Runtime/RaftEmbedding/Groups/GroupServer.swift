@@ -191,7 +191,7 @@ package final class GroupServer<Node: HostedNode>: Sendable {
         let timeout = Duration.seconds(2)
         guard let channel = try? await resources.connect(to: other, at: address, timeout: timeout) else { return nil }
         let answer = await resources.wait {
-            channel.callMember(HostMethods.release, own, timeout: timeout, completion: $0)
+            channel.call(HostMethods.release, own, timeout: timeout, completion: $0)
         }
         await channel.close()
         return answer.flatMap { try? ReleaseResponse(decoding: $0.get()).outline }

@@ -54,7 +54,7 @@ final class GroupService<Node: HostedNode>: Sendable {
         if request.method == ClientMethods.inspectActors.id { return try clients.serve(call, forHost: false) }
         let name = request.group
         guard let group = host.group(name) else {
-            // With this code a client asks the next host. The command line of 0.3.0 looks for these words.
+            // With this code a client asks the next host.
             throw RPCStatus(
                 RaftError(.notLeader, "host \(host.id) has no replica of group \(name.cut(toBytes: 200))"))
         }

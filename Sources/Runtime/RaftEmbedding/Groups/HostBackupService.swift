@@ -137,7 +137,7 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                 guard try !hasActors || DeliveryProgress(in: group.snapshots.reader(of: id)).isEmpty else {
                     throw RaftError(
                         .invalidConfiguration,
-                        "its actors have begun to send each other messages, so the next backup saves all groups at once; every host needs 0.5.0 for that"
+                        "its actors have begun to send each other messages, so the next backup saves all groups at once"
                     )
                 }
                 readings.withLock { $0[caller] = SnapshotReads(group.snapshots, on: group.reads) }

@@ -1,7 +1,7 @@
 /// A connection to another host.
 package protocol MemberChannel: Channel {
     /// Makes a call in the form that the other host's release knows.
-    func callMember(_ method: Method, _ request: [UInt8], timeout: Duration, completion: @escaping HostCalls.Reply)
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration, completion: @escaping HostCalls.Reply)
 }
 
 extension RPCConnection: MemberChannel {}
@@ -32,7 +32,7 @@ package struct HostCalls: Sendable {
                 status.wasSent = false
                 reply(.failure(status))
             case .success(let connection):
-                connection.callMember(method, request, timeout: timeout) { result in
+                connection.call(method, request, timeout: timeout) { result in
                     // Its address may lead to another process next time. For a relay, this code is the group's answer.
                     if result.failure?.code == .failedPrecondition, method.id != HostMethods.relay.id {
                         connections.withLock { $0[other] = nil }

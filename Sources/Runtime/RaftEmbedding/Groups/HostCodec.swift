@@ -95,6 +95,8 @@ enum HostCodec {
         (body.is_retired, body.deleted_count) = (beat.isRetired ? 1 : 0, UInt64(clamping: beat.deletedCount))
         body.generation = beat.generation.id
         body.cluster_version = UInt32(beat.version.rawValue)
+        body.cluster_version_in_use = UInt32(beat.versionsInUse?.cluster.rawValue ?? 0)
+        body.service_version_in_use = beat.versionsInUse?.application ?? 0
         body.has_service_version = beat.serviceVersion == nil ? 0 : 1
         body.service_version = beat.serviceVersion ?? 0
         body.memory_level = beat.memoryLevel?.rawValue ?? 0
@@ -244,8 +246,12 @@ enum HostCodec {
                 let field = $0.pointee
                 (beat.isStalled, beat.outdatedRun) = (field.is_stalled != 0, field.outdated_run)
                 beat.hasStalledGroup = field.has_stalled_group != 0
-                let version = ClusterVersion(rawValue: UInt16(clamping: field.cluster_version))
-                beat.version = max(version, HostBeat.assumedVersion)
+                beat.version = ClusterVersion(rawValue: UInt16(clamping: field.cluster_version))
+                if field.cluster_version_in_use > 0 {
+                    beat.versionsInUse = SupportedVersions(
+                        cluster: ClusterVersion(rawValue: UInt16(clamping: field.cluster_version_in_use)),
+                        application: field.service_version_in_use)
+                }
                 beat.serviceVersion = field.has_service_version == 0 ? nil : field.service_version
                 beat.memoryLevel = MemoryLevel(rawValue: field.memory_level)
                 beat.groupCount = Int(field.group_count)

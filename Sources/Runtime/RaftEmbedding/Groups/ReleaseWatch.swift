@@ -48,8 +48,7 @@ final class ReleaseWatch<Machine: StateMachine>: Sendable {
 
     private func ask(_ other: NodeID, in run: UInt64) {
         calls.call(other, HostMethods.release, [], within: .seconds(2)) { [readers, questions] answer in
-            let isTooOld = answer.failure?.code == .unimplemented
-            let outline = isTooOld ? [] : try? ReleaseResponse(decoding: answer.get()).outline
+            let outline = try? ReleaseResponse(decoding: answer.get()).outline
             let isCurrent = questions.withLock { questions in
                 guard questions[other]?.run == run else { return false }
                 questions[other] = outline == nil ? nil : Question(run: run, isOpen: false)

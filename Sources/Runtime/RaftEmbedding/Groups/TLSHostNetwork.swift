@@ -21,7 +21,7 @@ struct TLSHostNetwork: HostNetwork {
     }
 }
 
-private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
+final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked Sendable {
     // @unchecked: belongs to the host's loop.
     private var session: HostWire.Session?
     private let compressor = RequestCompressor()
@@ -48,12 +48,19 @@ private final class TLSHostChannel: HostChannel, HostWire.Listener, @unchecked S
     func received(_ bytes: [UInt8], isBulk: Bool) {
         do throws(RPCStatus) {
             let messages = try HostCodec.decode(bytes) { compressor.heard(hello: $0) }
+            for case .beat(let beat) in messages where beat.version < .lowest {
+                return end(
+                    "the host at \(MemberText.escaped(beat.address)) \(SupportedVersions.refusalOfEarlierRelease)")
+            }
             listener?.received(messages, isBulk: isBulk)
         } catch {
-            let reason = "a message cannot be read: \(error.message)"
-            session?.close(reason)
-            ended(reason, isBroken: false)
+            end("a message cannot be read: \(error.message)")
         }
+    }
+
+    private func end(_ reason: String) {
+        session?.close(reason)
+        ended(reason, isBroken: false)
     }
 
     func ended(_ reason: String, isBroken: Bool) {

@@ -22,7 +22,7 @@ final class JSONCall: Sendable {
             let command: ActorGroup<Service>.Command =
                 if let key { try .init(message, to: id, key: key) } else { try .init(message, to: id) }
             var bytes: [UInt8] = []
-            DataForm.$allowsBytes.withValue(.always) { command.encode(into: &bytes) }
+            command.encode(into: &bytes)
             return bytes
         }
         decodeResult = { bytes in

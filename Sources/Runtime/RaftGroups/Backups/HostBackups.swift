@@ -18,7 +18,7 @@ struct HostBackups<Machine: StateMachine>: HostPart {
         var survey = BackupSurvey(coordinator: id, layout: settings.layout?.names)
         for peer in connections.sortedPeers where peer.isReachable {
             survey.reachable.append(peer.id)
-            // 0.3.0 reports no disk, and gives no turns.
+            // A host without a directory gives no turns.
             if peer.beat?.disk != nil { survey.coordinator = min(survey.coordinator, peer.id) }
         }
         survey.roll = roll

@@ -29,7 +29,7 @@ package struct HostRestore {
 
     /// Returns the number of groups that the host has got.
     package func apply(
-        for host: NodeID, into path: String, fileSystem: any FileSystem = POSIXFileSystem(),
+        for host: NodeID, into path: String, fileSystem: any StorageFileSystem = POSIXFileSystem(),
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) -> Int {
         func draw() -> Incarnation { Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)) }

@@ -96,9 +96,9 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
     }
 
     private func noteVersions() {
-        context.conditions.versions = connections.peers.mapValues { $0.beat?.version ?? HostBeat.assumedVersion }
+        context.conditions.versions = connections.peers.mapValues { $0.beat?.version ?? .lowest }
         guard settings.layout != nil else { return }
-        // A host that was not heard may run any version, and so may one of 0.6.0, which names none.
+        // A host that was not heard may run any version.
         context.conditions.serviceVersions = connections.peers.mapValues { $0.beat?.serviceVersion ?? 0 }
     }
 
@@ -111,19 +111,6 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
         noteVersions()
         passOnRetirements()
         if phase.isStarted, connections.beatCount % Self.beatsPerRetirement == 0 { forgetRetiredHosts() }
-        raiseFormat()
-    }
-
-    /// Begins to write notes to the log once no host runs 0.3.0, which reports no disk.
-    private func raiseFormat() {
-        guard !memory.isDurable, phase.isStarted, template.raisesClusterVersion,
-            connections.peers.values.allSatisfy({ $0.beat?.disk != nil })
-        else { return }
-        let known = Set(connections.peers.keys).union([id])
-        let reports: Reports = replicas.all.sortedByName().map { (id, replicas.report($0.name)) }
-        guard !connections.learnMembers(in: reports, besides: known) else { return }
-        logger.notice("all hosts are upgraded; from now on, 0.3.0 cannot open this host's directory")
-        memory.makeDurable()
     }
 
     // MARK: Old copies and other generations
@@ -148,7 +135,6 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
         guard !isFenced, !phase.isStopping else { return }
         isFenced = true
         logger.error("host \(host) has seen more of this host's log: \(RaftError.outdated(host: id).message)")
-        memory.makeDurable()
         replicas.send(.fenceAll)
         memory.disk = context.drawID()
         context.publishDisk()
@@ -168,7 +154,6 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
         }
         logger.notice("this empty host joins generation \(String(other.id, radix: 16)) of host \(host)")
         // The note precedes the records of every replica in the log.
-        memory.makeDurable()
         memory.generation = other
         context.publishGeneration()
         return true

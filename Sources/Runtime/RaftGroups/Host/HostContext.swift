@@ -60,12 +60,12 @@ final class HostContext: @unchecked Sendable {
         connections = HostConnections(
             id, hosts: hosts, zone: template.zone, timers: timers, network, on: loop, logger: logger)
         connections.joinsDrill = template.joinsDrill
-        if settings.layout != nil { connections.beat.serviceVersion = template.applicationVersion }
+        connections.beat.serviceVersion = template.applicationVersion
         connections.beat.groupCount = settings.layout?.names.count ?? 0
         log = try SharedLog(
             directory: directory, maximumBytes: settings.maximumLogBytes, loop: loop, disk: loops.disk,
             preparation: loops.preparation, syncs: loop.arrivals)
-        memory = HostMemory(log, on: loop)
+        memory = HostMemory(log)
     }
 
     /// Replays the log, and reads the host's notes from it.

@@ -3,8 +3,6 @@ internal import RaftStorage
 
 /// What a host remembers besides its replicas, as notes in its log.
 ///
-/// 0.3.0 refuses a log with notes, so during an upgrade they are only in memory, until ``makeDurable()``.
-///
 /// A note is a key and a value. The value is a u32 count, that many u64, and then any bytes. An empty value removes the
 /// key.
 ///
@@ -27,8 +25,8 @@ internal import RaftStorage
 ///     generation INCARNATION  the generation of a replica that is not a founder
 ///     host ID                 whether the program lists it; for each directory that it has had, the id, the run, the
 ///                             last record at its start and the last durable record; its address
-///     damaged INCARNATION     only the byte 1: the replica has lost records, and must not run. The log writes it, even
-///                             while the cluster version is held back, and the replica's tombstone removes it
+///     damaged INCARNATION     only the byte 1: the replica has lost records, and must not run. The log writes it, and
+///                             the replica's tombstone removes it
 ///     outvoted INCARNATION    1 while the state of that replica waits to be replaced
 ///     disk                    after a start from an old copy, the directory's new id
 ///     outdated INCARNATION    after such a start, 1 for each replica that must not run
@@ -43,24 +41,23 @@ final class HostMemory {
     }
 
     private let log: SharedLog
-    private let loop: any Loop
     private var notes: [String: [UInt8]] = [:]
-    private(set) var isDurable = false
+    /// Whether the log had records, but no notes, when it was opened. That is format 3, which knows no other hosts.
+    private(set) var hadEarlierFormat = false
 
-    init(_ log: SharedLog, on loop: any Loop) { (self.log, self.loop) = (log, loop) }
+    init(_ log: SharedLog) { self.log = log }
 
     /// Call it once the log is open.
     func load() {
         notes = log.notes
-        isDurable = !notes.isEmpty
+        hadEarlierFormat = notes.isEmpty && log.openedAt > 0
     }
 
-    /// Changes the directory to format 4. `RAFT_HOLD_CLUSTER_VERSION` delays that, unless the host is found to run on
-    /// an old copy.
-    func makeDurable() {
-        guard !isDurable else { return }
-        (isDurable, notes["format"]) = (true, [4])
-        log.keep(notes: notes) { _ in }
+    /// Gives a new or earlier directory format 4.
+    func recordFormat() {
+        guard notes["format"] == nil else { return }
+        notes["format"] = [4]
+        touch()
     }
 
     /// Writes to the disk, and changes nothing.
@@ -68,7 +65,6 @@ final class HostMemory {
 
     /// Calls `done` once all changes so far are durable; never, if the log has failed.
     func flush(_ done: @escaping @Sendable () -> Void) {
-        guard isDurable else { return loop.post(Block(done)) }
         log.keep(notes: [:]) { if case .success = $0 { done() } }
     }
 
@@ -84,7 +80,7 @@ final class HostMemory {
         let bytes = Self.note(numbers) + rest
         guard notes[key] ?? [] != bytes else { return }
         notes[key] = bytes.isEmpty ? nil : bytes
-        if isDurable { log.keep(notes: [key: bytes]) { _ in } }
+        log.keep(notes: [key: bytes]) { _ in }
     }
 
     private func read(_ key: String, count least: Int = 1) -> (numbers: [UInt64], rest: ArraySlice<UInt8>)? {
@@ -223,7 +219,7 @@ final class HostMemory {
 
     /// The addresses with which this host was restored as a drill; empty for any other host.
     ///
-    /// Each is a note `drill ID`, which releases before 0.6.0 ignore.
+    /// Each is a note `drill ID`.
     var drillHosts: [NodeID: String] {
         keys(after: "drill ").compactMap { UInt64($0) }.reduce(into: [:]) { hosts, id in
             hosts[NodeID(id)] = read("drill \(id)").map { String(decoding: $0.rest, as: UTF8.self) }

@@ -102,11 +102,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
     // MARK: Start, beat and stop
 
     private func start(_ hooks: HostHooks<Machine>, _ done: @escaping @Sendable () -> Void) {
-        if log.openedAt == 0, template.raisesClusterVersion || settings.layout != nil { memory.makeDurable() }
-        if !memory.isDurable {
-            logger.notice(
-                "keeping the format of 0.3.0 while the version is held, or a host is older or does not answer")
-        }
+        memory.recordFormat()
         // The layout comes first, because it may add to the hosts that count as listed.
         layout.send(.start)
         directory.send(.start(onSuperseded: hooks.onSuperseded))
@@ -118,6 +114,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         requests.resumeMoves()
         let started = action { [self] in
             context.phase.isStarted = true
+            if memory.hadEarlierFormat { connections.learnHosts(of: replicas) }
             if !phase.isStopping { monitor.send(.scan) }
             done()
         }
@@ -127,6 +124,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
     /// Runs once per heartbeat interval. The first steps complete the beat that the connections then send.
     private func tick() {
         guard connections.owner != nil else { return }
+        connections.beat.versionsInUse = context.conditions.versionsInUse
         connections.beat.memoryLevel = context.memoryPressure.ownLevel.withLock { $0 }
         context.memoryPressure.note(connections.beat.memoryLevel, of: id, now: loop.now)
         monitor.send(.watchLog)

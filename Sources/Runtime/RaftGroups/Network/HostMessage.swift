@@ -41,9 +41,9 @@ package struct HostBeat: Hashable, Sendable {
     package var hasStalledGroup = false
     /// The hosts that it cannot call.
     package var unreachable: [NodeID] = []
-    /// The shortest recent round trip to each host that it can call; zero until that is measured. Empty before 0.6.0.
+    /// The shortest recent round trip to each host that it can call; zero until that is measured.
     package var roundTrips: [NodeID: Duration] = [:]
-    /// Nil from 0.3.0.
+    /// Nil for a ``DamagedHost``.
     package var disk: DiskState?
     /// The ``DiskState/run`` of the receiver, if that has begun on an old copy of its directory; otherwise 0.
     package var outdatedRun: UInt64 = 0
@@ -56,14 +56,12 @@ package struct HostBeat: Hashable, Sendable {
     package var deletedCount = 0
     /// The newest cluster version that it can read.
     package var version = ClusterVersion.newest
-    /// Nil while it starts, without actors, and before 0.6.0.
+    /// Nil while it starts, and without actors.
     package var memoryLevel: MemoryLevel?
-    /// Nil without actors, and before 0.7.0.
+    /// The version of its program. A host of 0.8.0 names it only if it has actors.
     package var serviceVersion: UInt32?
-
-    /// The version assumed for a host that has named none. Up to this version, only the members of a group must be able to read
-    /// it.
-    package static let assumedVersion = ClusterVersion.standbys
+    /// The highest versions that its groups have; nil without groups, and from 0.8.0.
+    package var versionsInUse: SupportedVersions?
 
     /// Whether it is a ``DamagedHost``, which has no directory.
     var waitsToRejoin: Bool { isStalled && disk == nil }

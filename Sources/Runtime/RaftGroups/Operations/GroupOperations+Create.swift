@@ -16,7 +16,8 @@ extension GroupOperations {
         let hosts = hosts.sorted()
         connections.askAll(.inquire, name) { reports, failures in
             let decision = FoundingRules.decide(
-                name, on: hosts.map { ($0, connections.address(of: $0) ?? "") }, reports: reports, policy: firstPolicy)
+                name, on: hosts.map { ($0, connections.address(of: $0) ?? "") }, reports: reports,
+                policy: firstPolicy(on: hosts))
             if let stranger = hosts.first(where: { connections.address(of: $0) == nil }) {
                 switch decision {
                 case .wait: return call.end(.failure(connections.refusal(ofUnknown: stranger)))
@@ -35,15 +36,14 @@ extension GroupOperations {
         }
     }
 
-    /// A new group of actors begins with the newest versions. Its first messages would otherwise be refused, or be treated
-    /// as by the first release. That is so even if the version is held, because there is no release to go back to.
-    private var firstPolicy: ClusterConfiguration.Policy {
-        guard settings.layout != nil else { return .init() }
-        let own = min(ClusterVersion.ofActors, template.environment.supportedVersion)
-        let common = connections.peers.values.reduce(own) { min($0, $1.beat?.version ?? .first) }
-        guard common >= .idempotencyKeys || template.applicationVersion > 0 else { return .init() }
-        return .init(
-            version: common >= .idempotencyKeys ? common : .places, applicationVersion: template.applicationVersion)
+    private func firstPolicy(on founders: [NodeID]) -> ClusterConfiguration.Policy {
+        var beats = connections.peers.compactMapValues(\.beat)
+        var own = connections.beat
+        own.version = template.environment.supportedVersion
+        own.versionsInUse = context.conditions.versionsInUse
+        beats[id] = own
+        // The messages of actors reach all hosts.
+        return FoundingRules.policy(among: beats, runningProgram: settings.layout == nil ? founders : Array(beats.keys))
     }
 
     private func retry(_ attempt: Attempt, because obstacle: String) {

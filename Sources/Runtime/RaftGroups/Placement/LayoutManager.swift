@@ -158,7 +158,6 @@ actor LayoutManager<Machine: StateMachine>: HostActor {
     private func createGroups(_ layout: GroupLayout, _ answers: LayoutSurvey, _ round: Countdown) {
         let unknown = answers.unknownIndexes
         warn("creating \(unknown.count) empty groups for a new service")
-        memory.makeDurable()
         memory.isFounding = true
         let founders = planner.founders(of: layout)
         let begun = round.add()

@@ -11,7 +11,7 @@ extension ReplicaManager {
     private func findTransport(for hello: Hello) -> Result<ReplicaTransport, LinkEnd> {
         let name = context.group(ofCluster: hello.cluster)
         if tombstones[name] == .deleted {
-            // 0.3.0 erases its replica at this word alone.
+            // A tombstone in format 3 names no generation.
             let ended = memory[ended: name]
             let isSame = ended.isEmpty || ended.first == hello.bootstrap
             return .failure(LinkEnd("a group \(name) was deleted on host \(id)", isSame ? .groupDeleted : .ordinary))

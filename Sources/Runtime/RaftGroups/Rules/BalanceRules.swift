@@ -104,8 +104,8 @@ struct BalanceRules {
         let distances = knownDistances[voters] ?? links.current.distances(of: voters)
         knownDistances[voters] = distances
         // Only whether a link is broken counts. No host sees all links, so by their number two could each think the other
-        // better. A host before 0.6.0 ignores links, and would hand the group back.
-        let isCutOff = links.lasting.separates(own.id, fromAnyOf: voters) && links.current.areReported(by: voters)
+        // better.
+        let isCutOff = links.lasting.separates(own.id, fromAnyOf: voters)
         let candidates = others.filter { able.contains($0.id) && voters.contains($0.id) }.map { host in
             var voter = host.voter(isCutOff: links.current.broken.separates(host.id, fromAnyOf: voters))
             if unwell.contains(host.id), voter.health == .sound { voter.health = .slow }

@@ -84,7 +84,24 @@ enum FoundingRules {
             .max { $0.accepted < $1.accepted }?.founding
     }
 
-    /// Why the answers to one phase of a claim do not suffice; nil if they do. A host of 0.3.0 answers without a promise.
+    /// The versions with which a group begins.
+    ///
+    /// The first groups of a service begin with all that its hosts support, even under a hold, because there is no release to go
+    /// back to. A later one begins with what the others use, so that it keeps their way back, and rises as they do.
+    ///
+    /// - Parameters:
+    ///   - beats: those of the hosts that were heard, including this one.
+    ///   - hosts: those that must be able to apply the group's commands.
+    static func policy(among beats: [NodeID: HostBeat], runningProgram hosts: [NodeID]) -> ClusterConfiguration.Policy {
+        let inUse = beats.values.compactMap(\.versionsInUse)
+        let readable = beats.values.map(\.version).min() ?? .lowest
+        let runnable = hosts.compactMap { beats[$0] }.map { $0.serviceVersion ?? 0 }.min() ?? 0
+        return ClusterConfiguration.Policy(
+            version: min(readable, inUse.map(\.cluster).max() ?? .newest),
+            applicationVersion: min(runnable, inUse.map(\.application).max() ?? .max))
+    }
+
+    /// Why the answers to one phase of a claim do not suffice; nil if they do.
     static func obstacle(to founding: ClusterConfiguration, ballot: UInt64, _ reports: Reports, met: Set<NodeID>)
         -> String?
     {

@@ -21,11 +21,7 @@ struct HostLinks {
     /// Whether this host hears `host`, or hears a third host that reaches it.
     func isRunning(_ host: NodeID) -> Bool { running.contains(host) }
 
-    /// Always false for a caller before 0.6.0, which does not report its links.
     func reaches(from caller: NodeID, to host: NodeID) -> Bool { beats[caller]?.roundTrips[host] != nil }
-
-    /// Whether all of these hosts that are heard report round trips, as they do from 0.6.0 on.
-    func areReported(by hosts: [NodeID]) -> Bool { !hosts.contains { beats[$0]?.roundTrips.isEmpty == true } }
 
     var longestRoundTrip: Duration { beats.values.flatMap(\.roundTrips.values).max() ?? .zero }
 

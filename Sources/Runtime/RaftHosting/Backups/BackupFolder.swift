@@ -40,7 +40,7 @@ package struct BackupFolder: Sendable {
     let path: String
     let cluster: String
     let node: NodeID
-    var fileSystem: any FileSystem = POSIXFileSystem()
+    var fileSystem: any StorageFileSystem = POSIXFileSystem()
     var space: @Sendable (String) -> DiskSpace? = { DiskSpace(of: $0) }
     /// The command that encrypts backups.
     var encryption: [String]?
@@ -150,7 +150,7 @@ package struct BackupFolder: Sendable {
     /// Writes a plain backup to any path, and reads it back from the disk.
     static func save(
         _ snapshot: any BackupSource, to path: String, replacing: Bool, label: BackupLabel,
-        revocations: BackupRevocations, fileSystem: any FileSystem = POSIXFileSystem(),
+        revocations: BackupRevocations, fileSystem: any StorageFileSystem = POSIXFileSystem(),
         progress: () throws(RaftError) -> Void
     ) throws {
         let writer = try SavedSnapshot.write(

@@ -9,7 +9,7 @@ struct BackupUpload: Sendable {
     private static let minimumBytesPerSecond = 256 << 10
 
     /// - Parameter name: the name of the copy.
-    func send(_ file: any FileHandle, as name: String, tick: () throws -> Void) throws(RaftError) {
+    func send(_ file: any StorageFile, as name: String, tick: () throws -> Void) throws(RaftError) {
         let size = try file.size()
         let patience = Duration.seconds(600 + size / Self.minimumBytesPerSecond)
         try PipedProgram(Self.filled(upload, file: file.path, name: name), patience: patience).run(tick: tick)

@@ -45,9 +45,6 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
         ) { result in
             switch result {
             case .success(let bytes): done(.success((try? RequestBackupTurnResponse(decoding: bytes))?.through != nil))
-            case .failure(let status) where status.code == .unimplemented:
-                let text = "node \(leader.id), the leader, runs a version without regular backups; upgrade it"
-                done(.failure(RaftError(.invalidConfiguration, text)))
             // The next report follows soon.
             case .failure: done(.success(false))
             }

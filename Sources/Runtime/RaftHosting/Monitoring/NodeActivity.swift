@@ -40,7 +40,7 @@ final class NodeActivity: Sendable {
     func noteSync(_ time: Duration) { syncs.withLock { $0.record(time) } }
 
     /// Returns the real file system, with the durations of its syncs recorded here and in `metrics`.
-    func fileSystem(alsoTelling metrics: ServerMetrics?) -> any FileSystem {
+    func fileSystem(alsoTelling metrics: ServerMetrics?) -> any StorageFileSystem {
         TimedFileSystem(POSIXFileSystem()) { [self] in
             noteSync($0)
             metrics?.noteSync($0)

@@ -4,7 +4,7 @@ internal import RaftStorage
 /// Keeps a process from serving a generation that was superseded, and from beginning a new one by accident.
 package struct GenerationGuard: Sendable {
     private let settings: ProcessSettings
-    private var fileSystem: any FileSystem { settings.system.fileSystem }
+    private var fileSystem: any StorageFileSystem { settings.system.fileSystem }
 
     package init(_ settings: ProcessSettings) { self.settings = settings }
 

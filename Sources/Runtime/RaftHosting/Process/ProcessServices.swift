@@ -17,8 +17,6 @@ package protocol ProcessServices: AnyObject, Sendable {
     var fileLoop: any Loop { get }
     /// Nil until ``watchProgram(_:hasGroups:)``.
     var traps: Locked<TrapLedger?> { get }
-    /// Returns the members whose release is too old for some of a program's commands.
-    var olderMembers: @Sendable () -> Set<NodeID> { get }
 
     /// The thread with this name starts when the result is first called.
     func lazyThread(named name: String) -> @Sendable () -> any Loop
@@ -38,10 +36,8 @@ package protocol ProcessServices: AnyObject, Sendable {
 }
 
 extension ProcessServices {
-    /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs. Its nodes
-    /// also learn which members are too old for some of the program's commands.
+    /// Makes the process name the traps and hangs of its program, and hold what has trapped in earlier runs.
     package func watchProgram(_ configuration: inout Configuration, hasGroups: Bool) throws(RaftError) {
-        configuration.environment.olderMembers = olderMembers
         let file = TrapFile(in: directory.path, fileSystem: settings.system.fileSystem)
         let traps: [Trap]
         do { traps = try file.read() } catch {

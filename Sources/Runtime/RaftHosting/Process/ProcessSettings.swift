@@ -167,14 +167,6 @@ package struct ProcessSettings: Sendable {
     func check(_ newest: ClusterConfiguration?, _ settings: Configuration, _ logger: Logger) throws(RaftError) {
         guard let newest else { return }
         let given = settings.environment.addressesAreOld ? [:] : settings.addresses
-        if newest.policy.version < .peerAddresses, !newest.hasPeerAddresses,
-            let address = given.values.sorted().first(where: { MemberAddress($0).peer != nil })
-        {
-            throw RaftError(
-                .invalidConfiguration,
-                "the address \(address) needs cluster version \(ClusterVersion.peerAddresses); start with the old addresses, and use `raft member move`"
-            )
-        }
         let tried = newest.addresses.merging(given) { MemberAddress($0).peer == nil ? $1 : $0 }
         try check(addresses: tried, areGiven: false, logger)
     }

@@ -4,7 +4,7 @@ internal import RaftTransport
 
 /// What a process reads from its operating system. The simulator supplies its own.
 package struct ProcessSystem: Sendable {
-    package var fileSystem: any FileSystem = POSIXFileSystem()
+    package var fileSystem: any StorageFileSystem = POSIXFileSystem()
     /// Tells programs of one version apart. Empty if it is not known.
     package var build = Release.build ?? ""
     /// See ``Release/code``.

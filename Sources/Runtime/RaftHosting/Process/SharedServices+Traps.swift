@@ -8,9 +8,6 @@ internal import RaftTransport
 extension SharedServices: ProcessServices {
     package var nodeLoop: any Loop { loop }
     package var fileLoop: any Loop { preparation }
-    package var olderMembers: @Sendable () -> Set<NodeID> {
-        { [exchange = revocations.exchange] in exchange.olderMembers }
-    }
 
     package func openMarks(build: String) -> ProcessMarks? {
         let marks = ProcessMarks.open(in: directory.path, build: build, mayHandleFaults: settings.changesProcess)

@@ -48,14 +48,13 @@ package struct AdminService<Machine: StateMachine>: Sendable {
         // Members forward it for clients of etcd, which do not look for the leader.
         table.register(ClientMethods.changeMembership, ChangeMembershipRequest.init(decoding:), isForwardable: true) {
             call, change in
-            let request = Self.recordable(change.request, in: node.status.configuration)
-            let recordsPlace = if case .add = request { true } else { false }
+            let request = change.request
             audit.serve(call, .members, scope + request.action + (change.forced ? ", by force" : "")) { call in
                 node.membership.perform(
                     request, blocking: change.waiting, forced: change.forced, ifUnchangedSince: change.seen,
                     timeout: call.timeout
                 ) { result in
-                    call.answer(result) { _ in ChangeMembershipResponse(hasRecordedPlace: recordsPlace).encoded() }
+                    call.answer(result) { _ in [] }
                 }
             }
         }
@@ -138,14 +137,6 @@ extension ServiceTable {
 }
 
 extension AdminService {
-    /// A cluster of the first version can add a member, but cannot record its place. The answer says so.
-    private static func recordable(
-        _ request: ConfigurationRequest, in configuration: ClusterConfiguration?
-    ) -> ConfigurationRequest {
-        guard let configuration, configuration.policy.version < .places else { return request }
-        return request.membership.map { .membership($0) } ?? request
-    }
-
     private func read(_ request: ReadSnapshotRequest, _ call: ServerCall) {
         snapshots.read(request.id, at: request.offset) { result in
             switch result {
@@ -160,7 +151,7 @@ extension AdminService {
     }
 
     /// A new leader may not have applied what its predecessor has acknowledged, and an old one may have been replaced. A
-    /// linearizable read rules out both. A leader tries it unasked, for the sake of backups by earlier releases.
+    /// linearizable read rules out both.
     private func makeSnapshot(_ request: TriggerSnapshotRequest, for call: ServerCall) {
         let build: @Sendable () -> Void = {
             node.triggerSnapshot { built in
@@ -168,15 +159,12 @@ extension AdminService {
                 Self.answer(call, built)
             }
         }
-        guard request.mustBeComplete || node.withStatus({ $0.role == .leader }) else {
-            return node.afterCatchingUp(build)
-        }
+        guard request.mustBeComplete else { return node.afterCatchingUp(build) }
         let half = (call.timeout ?? .seconds(10)) / 2
         let timeout = request.confirmationTimeout > .zero ? min(request.confirmationTimeout, half) : half
         node.look(.linearizable, timeout: timeout) { _ in
             build()
         } failure: { error in
-            guard request.mustBeComplete else { return build() }
             let text = "node \(node.settings.id) cannot confirm that it has every acknowledged write: \(error.message)"
             call.fail(RPCStatus(RaftError(.unavailable, text)))
         }

@@ -20,8 +20,6 @@ extension TestCluster {
             application: Machine.self, initial: nil, version: settings.applicationVersion, build: "")
         _ = try outline.flaws(after: nil, hasData: false)
             .judge("\(Service.self) would not start", remedy: "Correct it", settings)
-        // As new groups on hosts do, it begins with the newest versions.
-        if settings.raisesClusterVersion { try raiseVersion() }
     }
 
     /// Sends a message to an actor, and returns its reply.

@@ -306,7 +306,6 @@ public final class TestCluster<Machine: StateMachine> {
                 "the later release would not start", remedy: "Use optional properties without a value, and a migration",
                 settings)
         } catch { upgrade.refusal = error }
-        try raiseVersion()
     }
 
     /// Restarts a node with the later release. About three seconds pass.
@@ -318,13 +317,15 @@ public final class TestCluster<Machine: StateMachine> {
     /// Restarts a node with the earlier release. It refuses to start once the version has risen above its own.
     public func downgrade(_ node: NodeID) throws { try replace(node) { $0.remove(node) } }
 
-    /// Raises the version to what all nodes support, as `raft cluster version` does. All of them must run.
+    /// Raises the version of the program to what all nodes run, as `raft program version` does. All of them must run.
     public func raiseVersion() throws {
         _ = try leader()
         // The leader must have heard the version of each node.
         try advance(by: .seconds(1))
+        let version = guest.upgrade?.versions.values.min() ?? settings.applicationVersion
         try call(nil) { member, done in
-            member.node.change(.version(.newest), ifUnchangedSince: nil, timeout: .seconds(30), completion: done)
+            member.node.change(
+                .programVersion(version), ifUnchangedSince: nil, timeout: .seconds(30), completion: done)
         }
     }
 

@@ -8,6 +8,8 @@ final class TestUpgrade: @unchecked Sendable {
     /// Why a host would not start with the later release.
     var refusal: RaftError?
     private(set) var failure: RaftError?
+    /// The version of the program with which each node has last started.
+    private(set) var versions: [NodeID: UInt32] = [:]
     private var marks: [NodeID: ReplayMark] = [:]
 
     func makeMember<Old, New>(
@@ -18,6 +20,7 @@ final class TestUpgrade: @unchecked Sendable {
         let isNew = upgraded.contains(id)
         let isCompared = parts.configuration.comparesCodableStates && !parts.configuration.acceptsChangedReplay
         parts.configuration.applicationVersion = isNew ? new.version : old.version
+        versions[id] = parts.configuration.applicationVersion
         parts.configuration.environment.replayCheck = ReplayCheck(
             earlier: marks[id], build: isNew ? "new" : "old", fingerprint: StateFingerprint.of
         ) { [self] in

@@ -41,7 +41,7 @@ struct MessageChecker {
         case .snapshot(let snapshot): configurations = [snapshot.manifest.configuration]
         case .vote, .heartbeat, .timeoutNow, .readIndex, .forward: return nil
         }
-        guard let newer = configurations.first(where: { $0.policy.version > .first }) else { return nil }
+        guard let newer = configurations.first(where: { $0.policy.version > .lowest }) else { return nil }
         return Violation(
             invariant: "I38",
             text:

@@ -616,7 +616,8 @@ package final class SimulatedNode: @unchecked Sendable {
     func update() {
         guard settings.environment.supportedVersion != .newest else { return }
         crash(losingPower: false)
-        settings.environment.supportedVersion = .newest
+        settings.environment.play(.newest)
+        settings.raisesClusterVersion = true
         settings.applicationVersion = 1
         checker.ownLimits[id] = settings
         checker.messages?.olderNodes.remove(id)

@@ -156,7 +156,9 @@ extension Workload {
         if profile.sendsBatches { return joinBatch(command, client) }
         guard let node = pick(client)?.storeNode else { return retry(command, client) }
         let completion = beginAttempt(command, client)
-        node.propose(command.command, in: command.request, forwarding: forwarding(), completion: completion)
+        node.propose(
+            command.command, options: ProposalOptions(session: command.request, forwarding: forwarding()),
+            completion: completion)
     }
 
     /// Returns what takes the result of the attempt.

@@ -211,7 +211,7 @@ package final class Workload: @unchecked Sendable {
         let command = SimulatedStore.Command(serial: serial, key: key, change, padding: padding)
         // Another node may refuse a forwarded command.
         let termAsLeader = target.termAsLeader
-        node.propose(command, forwarding: forwarding, within: timeout) { [self] result in
+        node.propose(command, options: ProposalOptions(timeout: timeout, forwarding: forwarding)) { [self] result in
             switch result {
             case .success(let output):
                 // The acknowledgement counts even if the client has given up.

@@ -6,7 +6,7 @@ public import RaftStorage
 /// Every file and directory has a current state, which reads see, and a durable one. In ``crash(using:)``, each write
 /// without a sync survives as a whole, in some of its 512-byte sectors, or not at all. Each creation, renaming or
 /// removal without a sync of the directory survives or not. Any combination is possible. Nothing else here is random.
-public final class SimulatedFileSystem: FileSystem {
+public final class SimulatedFileSystem: StorageFileSystem {
     /// An operation that can be made to fail.
     public enum Operation: Hashable, Sendable {
         case write
@@ -116,7 +116,7 @@ public final class SimulatedFileSystem: FileSystem {
         }
     }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let (inode, lifetime) = try disk.withLock { disk throws(RaftError) in (try disk.open(path, mode), disk.lifetime)
         }
         return SimulatedFile(path: path, inode: inode, lifetime: lifetime, disk: disk)
@@ -145,7 +145,7 @@ public final class SimulatedFileSystem: FileSystem {
     }
 }
 
-private final class SimulatedFile: FileHandle {
+private final class SimulatedFile: StorageFile {
     let path: String
     private let inode: Int
     /// The number of the process that opened the file. No other process may use it.

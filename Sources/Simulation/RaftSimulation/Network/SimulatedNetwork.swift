@@ -460,7 +460,7 @@ final class SimulatedLink: PeerLink, @unchecked Sendable {
     func opened(to peer: Hello) {
         isOpen = true
         var peer = peer
-        // Some links behave like those to an earlier release.
+        // Some links behave like those of a program's own transport.
         peer.takesForwardedBatches = !peer.incarnation.rawValue.isMultiple(of: 4)
         observer?.linkOpened(to: peer)
     }

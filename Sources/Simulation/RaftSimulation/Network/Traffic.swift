@@ -34,10 +34,10 @@ struct Traffic {
         kind =
             switch request {
             case .vote(let vote): vote.phase == .preVote ? .preVotes : .votes
-            case .append(let append): append.carrier == nil ? .appends : .relayedAppends
+            case .append(let append): append.relay == nil ? .appends : .relayedAppends
             case .heartbeat: .heartbeats
             case .timeoutNow: .timeoutNows
-            case .snapshot(let snapshot): snapshot.carrier == nil ? .snapshots : .relayedSnapshots
+            case .snapshot(let snapshot): snapshot.relay == nil ? .snapshots : .relayedSnapshots
             case .readIndex: .readIndexes
             case .forward: .forwards
             }

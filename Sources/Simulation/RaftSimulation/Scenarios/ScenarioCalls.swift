@@ -168,7 +168,7 @@ final class ScenarioCalls: @unchecked Sendable {
         _ first: Call, _ call: Call, at node: RaftNode<SimulatedStore>, failed: @escaping @Sendable (RaftError) -> Void
     ) {
         guard let command = first.command, let request = first.request else { return }
-        node.propose(command, in: request) { [self] result in
+        node.propose(command, options: ProposalOptions(session: request)) { [self] result in
             switch result {
             case .success(let output):
                 call.state = .ok

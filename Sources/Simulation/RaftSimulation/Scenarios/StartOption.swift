@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// A setting that a scenario may give to single nodes, and change when it starts them again.
 enum StartOption {
@@ -17,10 +17,18 @@ extension Configuration {
             switch option {
             case .electionTimeout(let range): changed.electionTimeout = range
             case .heartbeat(let interval): changed.heartbeatInterval = interval
-            case .release(let version): changed.environment.supportedVersion = version
+            case .release(let version): changed.environment.play(version)
             case .applicationVersion(let version): changed.applicationVersion = version
             }
         }
         return changed
+    }
+}
+
+extension NodeEnvironment {
+    /// Makes the node act as the release that reads up to this version. A leader of 0.8.0 does not establish the lowest one.
+    package mutating func play(_ version: ClusterVersion) {
+        supportedVersion = version
+        lowestVersions.cluster = version > .lowest ? .lowest : .first
     }
 }

@@ -53,8 +53,8 @@ extension StatementParser {
 
     private mutating func clusterVersion() throws(Failure) -> ClusterVersion {
         let version = ClusterVersion(rawValue: UInt16(clamping: try number()))
-        guard version >= .first, version <= .newest else {
-            throw Failure(reason: "cluster versions are \(ClusterVersion.first) to \(ClusterVersion.newest)")
+        guard version >= .lowest, version <= .newest else {
+            throw Failure(reason: "cluster versions are \(ClusterVersion.lowest) to \(ClusterVersion.newest)")
         }
         return version
     }

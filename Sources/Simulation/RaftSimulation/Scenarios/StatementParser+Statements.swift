@@ -54,7 +54,8 @@ extension StatementParser {
         if takePhrase("end repeat") { return .endRepeat }
         if take("expect") { return try expectation() }
         if takePhrase("finally converge") { return .finally(without: take("without") ? try nodes() : nil) }
-        throw Failure(reason: "\"\(words.joined(separator: " "))\" is not a statement; see docs/internals/scenarios.md")
+        throw Failure(
+            reason: "\"\(words.joined(separator: " "))\" is not a statement; see Tests/Data/Scenarios/README.md")
     }
 
     mutating func setting() throws(Failure) -> ScenarioSettings.Change? {

@@ -40,7 +40,7 @@ struct HeldRetry: AsyncParsableCommand {
             was passed over is not repeated. If the cause is still there, the program traps again.
 
             An undelivered message is sent again. `undelivered` does that for all groups. `replies` delivers the replies that \
-            were skipped, or kept before cluster version 5. `messages` retries all messages that wait for you.
+            were skipped, or kept by an earlier release. `messages` retries all messages that wait for you.
 
             \(Failure.exitCodeHelp)
             """)
@@ -65,7 +65,7 @@ struct HeldRetry: AsyncParsableCommand {
         try Group.say("ended the hold \(id)" + absence, options)
     }
 
-    /// From cluster version 5 on, the leader may have done that already, and then refuses.
+    /// The leader may have done that already, and then refuses.
     private func resumeTimer(of hold: HeldResponse.Item) async throws {
         do {
             try await HeldTable.repair(.init(.resumeTimer, id: hold.key), in: hold.group, options)

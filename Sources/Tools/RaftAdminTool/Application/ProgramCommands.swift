@@ -9,7 +9,8 @@ struct ProgramVersionCommand: AsyncParsableCommand {
         commandName: "version",
         abstract: "Show the version that each member runs and the one in use, or raise that.",
         discussion: """
-            The version is your service's `version`, or your `applicationVersion`. Raising it runs your migrations, and earlier \
+            The version is your service's `version`, or your `applicationVersion`; for the key-value server, that of its \
+            commands. Raising it runs your migrations, and earlier \
             releases then no longer start. Nothing is changed unless every member answers and runs that version. The command \
             succeeds only if the version is in use afterwards: on hosts in all groups, unless --group names one. You can repeat it.
 
@@ -27,7 +28,9 @@ struct ProgramVersionCommand: AsyncParsableCommand {
             throw refusal
         }
         if !versions.hasReached(version) {
-            try await forEachCluster { client, context in try await raise(client, context) }
+            try await forEachCluster { client, _ in
+                try await client.change(.programVersion(version), timeout: options.timeout.duration)
+            }
             versions = try await survey()
         }
         try show(versions)
@@ -47,14 +50,6 @@ struct ProgramVersionCommand: AsyncParsableCommand {
         var versions = ProgramVersions()
         try await forEachCluster { client, context in versions.add(try await Status.gather(client, context)) }
         return versions
-    }
-
-    /// A leader raises the program's version with any request for a cluster version, also for the current one.
-    private func raise(_ client: AdminClient, _ context: ClusterContext) async throws {
-        let current = ClusterVersionView(try await Status.gather(client, context)).version
-        // The first version has no place for that of a program.
-        let same = max(ClusterVersion(rawValue: UInt16(clamping: current)), .places)
-        try await client.change(.version(same), ifUnchangedSince: nil, timeout: options.timeout.duration)
     }
 
     /// Calls `body` for the cluster of nodes, for the group of --group, or for every group of the hosts.

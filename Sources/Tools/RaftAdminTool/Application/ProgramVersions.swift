@@ -3,8 +3,6 @@ package struct ProgramVersions {
     private enum Answer: Equatable {
         case runs(UInt32)
         case silent
-        /// Its library is older than 0.6.0.
-        case untold
 
         var version: UInt32? { if case .runs(let version) = self { version } else { nil } }
     }
@@ -29,7 +27,7 @@ package struct ProgramVersions {
         // A witness applies no commands. A host counts as silent if one of its replicas is.
         for member in newest.members where !member.isWitness && members[member.id] != .silent {
             let answer = answers.first { $0.id == member.id }
-            members[member.id] = answer.map { $0.programVersion.map(Answer.runs) ?? .untold } ?? .silent
+            members[member.id] = answer?.programVersion.map(Answer.runs) ?? .silent
         }
     }
 
@@ -41,11 +39,10 @@ package struct ProgramVersions {
         if let highest = inUse.max(), highest > version {
             return Failure(.refused, "version \(highest) is in use, and a version never falls")
         }
-        // A later release is refused too, because a leader raises to the highest version that all its members run.
+        // A later release is refused too, because the operator has probably mistaken the number.
         let others = members.filter { $0.value != .runs(version) }
         guard !others.isEmpty else { return nil }
         var advice = "Every \(noun) must answer, and run version \(version)"
-        if others.values.contains(.untold) { advice = "Update swift-raft first, or use `raft cluster version`" }
         if others.values.contains(.runs(0)) { advice += "; a version that is no UInt32 counts as 0" }
         return Failure(
             others.values.allSatisfy { $0 == .silent } ? .unavailable : .refused,
@@ -57,7 +54,6 @@ package struct ProgramVersions {
             switch answer {
             case .runs(let version): "\(noun) \(id) runs version \(version)"
             case .silent: "\(noun) \(id) did not answer"
-            case .untold: "\(noun) \(id) does not tell its version"
             }
         }
     }

@@ -9,7 +9,7 @@ struct TimeReset: AsyncParsableCommand {
         commandName: "reset", abstract: "Set the time back to the clocks of a quorum.",
         discussion: """
             Use this when `raft status` says that the time is ahead, and the clocks are right. Each timer keeps its \
-            remaining delay. Times in the application's own state stay as they are. Needs cluster version 4.
+            remaining delay. Times in the application's own state stay as they are.
 
             \(Failure.exitCodeHelp)
             """)

@@ -22,7 +22,7 @@ struct TimerDrop: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drop", abstract: "Remove a timer without firing it.",
         discussion: """
-            The application is not told. Needs cluster version 4.
+            The application is not told.
 
             \(Failure.exitCodeHelp)
             """)
@@ -37,8 +37,7 @@ struct TimerResume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resume", abstract: "Fire a timer that is held.",
         discussion: """
-            A timer that still fails stops every member again, so drop that one first, or correct the program. Needs \
-            cluster version 4.
+            A timer that still fails stops every member again, so drop that one first, or correct the program.
 
             \(Failure.exitCodeHelp)
             """)

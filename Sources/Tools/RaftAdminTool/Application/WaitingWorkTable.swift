@@ -25,7 +25,6 @@ struct WaitingWorkTable {
                 silentGroups.append(answer.group)
                 continue
             }
-            // A leader with an earlier release lists its timers instead, without a kind.
             let own = list.items.compactMap { item in
                 WaitingWorkID.Kind(rawValue: item.kind).map {
                     Row(id: WaitingWorkID(group: answer.group, kind: $0, item: item.id), item: item)

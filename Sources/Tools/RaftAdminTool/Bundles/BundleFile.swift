@@ -13,7 +13,7 @@ struct BundleFile: Codable, Hashable {
     static let identities = "identities.txt"
     /// The members' own authority, in the folder and on a node.
     static let membersAuthority = "members.pem"
-    /// The files in which revocation lists follow the authorities. Earlier releases ignore them there.
+    /// The files in which revocation lists follow the authorities.
     static let trustFiles = ["ca.pem", membersAuthority]
     /// The certificates that the holder of a bundle presents.
     static let certificateFiles = ["node.pem", "member.pem", "admin-ops.pem", "client-app.pem"]
@@ -21,7 +21,7 @@ struct BundleFile: Codable, Hashable {
         "ca.pem", "admin-ops-key.pem", "admin-ops.pem", "client-app-key.pem", "client-app.pem", "context.json",
     ]
 
-    /// 2 for a service of actors, and 3 for the program of a state machine. Earlier releases would run another kind.
+    /// 2 for a service of actors, and 3 for the program of a state machine.
     var format = 1
     /// The text of each file in `/etc/raft`.
     var files: [String: String]

@@ -109,6 +109,6 @@ extension CertRevoke {
         let advice =
             errors.count < answers.count
             ? "the revocation is final, and the others pass the list on, except to revoked members" : repeatAdvice
-        throw Failure(failure.code, "\(failure.message); \(advice). A member before 0.5.0 needs the file and --crl")
+        throw Failure(failure.code, "\(failure.message); \(advice)")
     }
 }

@@ -17,8 +17,6 @@ struct CertificateSurvey {
             // The others may reach a member that this command does not.
             guard let own = certificates[id] else { return expiries[id] != nil }
             if own.isRevoked { return false }
-            // Before 0.6.0, a member says only when the first of its certificates expires.
-            if own.inUse.isEmpty { return expiries[id].map { $0 >= own.notAfter } ?? false }
             return own.inUse.compactMap(CertificateID.init(text:)).contains(where: revoked.contains)
         }
     }

@@ -12,7 +12,7 @@ struct DiskProbe {
 
     /// - Throws: `.storage`, with the path and the system's reason.
     init(
-        in directory: String, atMost time: Duration, fileSystem: any FileSystem = POSIXFileSystem()
+        in directory: String, atMost time: Duration, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) {
         let path = directory + "/raft-check-\(fileSystem.processID).tmp"
         let file = try fileSystem.open(path, .createEmpty)
@@ -22,7 +22,7 @@ struct DiskProbe {
         try measure(file, time)
     }
 
-    private mutating func measure(_ file: any FileHandle, _ time: Duration) throws(RaftError) {
+    private mutating func measure(_ file: any StorageFile, _ time: Duration) throws(RaftError) {
         let clock = ContinuousClock()
         let large = [UInt8](repeating: 0, count: Self.largeBytes)
         let start = clock.now

@@ -61,7 +61,7 @@ struct SnapshotSave: AsyncParsableCommand {
             defer { writer.abandon() }
             let built =
                 endpoint == nil
-                ? try await completeSnapshot(of: node, leadingIn: status.term, client)
+                ? try await snapshot(of: node, mustBeComplete: true, client)
                 : try await anySnapshot(of: node, client)
             return try await Self.copy(
                 SnapshotDownload(client, of: node, built.id, timeout: options.timeout.duration), to: writer)
@@ -79,17 +79,6 @@ struct SnapshotSave: AsyncParsableCommand {
         } else {
             try Console.out(text, orExitWith: .unwritten)
         }
-    }
-
-    private func completeSnapshot(
-        of node: String, leadingIn term: Term, _ client: AdminClient
-    ) async throws -> SnapshotSummary {
-        let built = try await snapshot(of: node, mustBeComplete: true, client)
-        // A leader before 0.7.0 answers even if it has not applied what its predecessor has acknowledged.
-        guard built.last.term >= term else {
-            throw Self.unsaved("\(node) has committed nothing as the leader yet", advice: Self.quorumAdvice)
-        }
-        return built
     }
 
     private func anySnapshot(of node: String, _ client: AdminClient) async throws -> SnapshotSummary {
@@ -153,12 +142,7 @@ struct SnapshotSave: AsyncParsableCommand {
     }
 
     private static func revocations(of node: String, _ client: AdminClient) async throws -> BackupRevocations {
-        let bytes: [UInt8]
-        do throws(RaftClientError) { bytes = try await client.readRevocations(of: node) } catch {
-            guard error.code == .refused else { throw error }
-            Console.error("the backup holds no revocations, because \(node) needs 0.7.0 to send them")
-            return BackupRevocations()
-        }
+        let bytes = try await client.readRevocations(of: node)
         guard let revocations = BackupRevocations(decoding: bytes) else {
             throw RaftClientError(.unavailable, "the revocations of \(node) changed while they were read; try again")
         }

@@ -8,7 +8,7 @@ extension GroupTable {
         return Set(members).union(lists.map(\.host)).union(lists.flatMap(\.knownHosts))
     }
 
-    /// Hosts before 0.6.0 name only the addresses of the others, so silent ones can merely be counted.
+    /// A host that is starting names no others, so silent ones can then merely be counted.
     private var namesAllHosts: Bool { silentEndpoints.isEmpty || lists.allSatisfy { !$0.knownHosts.isEmpty } }
 
     /// How many groups have no replica on a host that answers; nil unless the hosts run actors.

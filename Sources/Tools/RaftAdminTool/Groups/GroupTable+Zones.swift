@@ -1,14 +1,6 @@
 // The zones of the hosts. A host that does not answer counts for none, because only it can tell its zone.
 
 extension GroupTable {
-    /// Names the hosts of each zone.
-    var zoneLines: [String] {
-        let lists = lists
-        return Set(lists.compactMap(\.zone)).sorted().map { zone in
-            MemberText.escaped("zone \(zone): \(Self.name(lists.filter { $0.zone == zone }.map(\.host)))")
-        }
-    }
-
     /// Names each zone without which some groups have no majority.
     var zoneRisks: [String] {
         let lists = lists

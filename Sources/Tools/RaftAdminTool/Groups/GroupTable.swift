@@ -220,21 +220,20 @@ struct GroupTable {
     /// How many groups a table shows by default.
     static let usualLimit = 50
 
-    /// What `raft group list` prints. Scripts count the columns of its tables, so the zones have lines of their own.
+    /// What `raft group list` prints.
     func text(limit: Int, color: Bool) -> String {
-        let zones = zoneLines.map { $0 + "\n" }.joined()
-        let top = hostTable(showsZones: false).text(color: color) + (zones.isEmpty ? "" : "\n" + zones)
-        return text(below: top, limit: limit, forAll: "--limit 0", color: color)
+        text(below: hostTable.text(color: color), limit: limit, forAll: "--limit 0", color: color)
     }
 
     /// What `raft status` prints.
     func statusText(color: Bool) -> String {
-        let top = hostTable(showsZones: lists.contains { $0.zone != nil }).text(color: color)
+        let top = hostTable.text(color: color)
         let missing = safeguards.missingBackupsLine.map { "\n\($0)\n" } ?? ""
         return text(below: top + missing, limit: Self.usualLimit, forAll: "`raft group list --limit 0`", color: color)
     }
 
-    private func hostTable(showsZones: Bool) -> Table {
+    private var hostTable: Table {
+        let showsZones = lists.contains { $0.zone != nil }
         var table = Table(["HOST", "ADDRESS"] + (showsZones ? ["ZONE"] : []) + ["GROUPS", "LEADS", "STATE"])
         for (endpoint, result) in hosts {
             switch result {
@@ -277,7 +276,7 @@ struct GroupTable {
         let counts = "groups: \(rows.count), in trouble: \(rows.count { $0.problem != nil })\(more)"
         let aside = lists.flatMap { list in list.setAside.map { "set aside on host \(list.host) in \($0)\n" } }
         let links = BrokenLink.sentences(brokenLinks, noun: "host").map { $0 + "\n" }.joined()
-        let risks = (zoneRisks + [versionNote].compactMap(\.self)).map { $0 + "\n" }.joined()
+        let risks = zoneRisks.map { $0 + "\n" }.joined()
         let parts = [
             top, links, risks, backupNotes + trustNotes, aside.prefix(limit).joined(),
             (rows.isEmpty ? "" : table.text(color: color)) + counts,
@@ -343,7 +342,7 @@ struct GroupTable {
         return [
             .init("hosts", .array(hosts)), .init("groups", .array(groups)), .init("differences", differences),
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
-            .init("zoneRisks", .array(zoneRisks.map { .string($0) })), .init("versionNote", .string(versionNote)),
+            .init("zoneRisks", .array(zoneRisks.map { .string($0) })),
         ]
     }
 }

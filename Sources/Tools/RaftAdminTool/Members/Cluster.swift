@@ -8,12 +8,10 @@ struct ClusterVersionCommand: AsyncParsableCommand {
         commandName: "version",
         abstract: "Show what the members may write, or raise it.",
         discussion: """
-            Each version adds kinds of entries that older releases cannot read. The leader raises it when something needs the \
-            next one and every member can read that, unless the nodes run with `raft serve --hold-cluster-version`. Once it is \
-            raised, no older release can be started on the data any more. The version of the server's commands rises with it, \
-            to what every member can apply, and has the same effect. On hosts of many groups it applies to all \
-            groups, unless --group names one, and the commands are those of the program. To release your own program, use \
-            `raft program version`.
+            Each version adds to what swift-raft may write. The leader raises it once every member can read the next one, unless \
+            the nodes run with --hold-cluster-version. Once it is raised, the earlier release cannot be started on the data. On \
+            hosts of many groups it applies to all groups, unless --group names one. The version of your program, or of the \
+            server's commands, has its own command: `raft program version`.
 
             \(Failure.exitCodeHelp)
             """)
@@ -66,8 +64,6 @@ struct ClusterVersionView: Hashable {
     var members: [Member]
     /// The members that raise the versions only on request.
     var holders: [NodeID]
-    /// Whose commands have `commandVersion`.
-    private var owner = "server"
     /// For all groups of hosts, how many there are.
     private var groupCount: Int?
 
@@ -80,7 +76,6 @@ struct ClusterVersionView: Hashable {
     init(_ status: ClusterStatus) {
         let statuses = status.nodes.compactMap(\.status)
         holders = status.holders
-        if statuses.contains(where: { $0.cluster.contains("/") }) { owner = "program" }
         let newest = statuses.max { ($0.commit, $0.last) < ($1.commit, $1.last) }
         version = UInt64(newest?.policy.version.rawValue ?? 1)
         commandVersion = UInt64(newest?.policy.applicationVersion ?? 0)
@@ -104,7 +99,7 @@ struct ClusterVersionView: Hashable {
 
     var text: String {
         (groupCount.map { "the lowest versions of \($0) groups:\n" } ?? "")
-            + "cluster version \(version)\nversion \(commandVersion) of the \(owner)'s commands\n"
+            + "cluster version \(version)\n"
             + members.map { member in
                 "node \(member.id) \(member.version.map { "can read version \($0)" } ?? "did not answer")\n"
             }.joined() + (ClusterStatus.note(ofHolders: holders).map { $0 + "\n" } ?? "")

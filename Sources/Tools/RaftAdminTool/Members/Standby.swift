@@ -3,8 +3,7 @@ struct Standby: ParsableCommand {
         abstract: "Let learners replace voters that stay silent.",
         discussion: """
             A standby is a learner that takes the vote of a silent voter of its zone, which becomes a standby. `raft status` \
-            says why the leader acts or waits. The first of these commands raises the cluster to version 4, for which every \
-            member must answer.
+            says why the leader acts or waits.
             """,
         subcommands: [Mark.self, Unmark.self, After.self, Pause.self, Resume.self])
 

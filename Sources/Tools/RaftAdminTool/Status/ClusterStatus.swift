@@ -122,7 +122,7 @@ package struct ClusterStatus: Hashable {
 
     /// Says who runs which program, if they differ.
     private var releaseNote: String? {
-        let releases = Dictionary(grouping: nodes.compactMap(\.status)) { $0.release ?? "0.2.0 or 0.1.0" }
+        let releases = Dictionary(grouping: nodes.compactMap(\.status)) { $0.release ?? "an unnamed one" }
         guard releases.count > 1 else { return nil }
         let parts = releases.sorted { $0.key < $1.key }.map { "\($0.key) on \($0.value.map(\.id).named)" }
         return "the programs differ: \(parts.joined(separator: "; "))"
@@ -155,7 +155,7 @@ package struct ClusterStatus: Hashable {
     static func note(ofHolders holders: [NodeID]) -> String? {
         holders.isEmpty
             ? nil
-            : "the versions are held by \(holders.named) (--hold-cluster-version): while such a node leads, only `raft cluster version N` raises them"
+            : "the versions are held by \(holders.named) (--hold-cluster-version): while such a node leads, only `raft cluster version N` raises that of the cluster, and only `raft program version N` that of the program"
     }
 
     /// The addresses of members that the answers name and that were not asked themselves.

@@ -37,7 +37,7 @@ struct Health: ParsableCommand {
         while true {
             do throws(Failure) {
                 let lines = try LocalSocket.read(path, within: timeout == nil ? .seconds(5) : end - .now)
-                // The only line of an earlier release says whether it serves.
+                // The first line says whether it is ready, and the last one whether it serves.
                 let answer = lines[serving ? lines.count - 1 : 0]
                 guard live || ["ready", "serving"].contains(answer) else { throw Failure(.unavailable, answer) }
                 return try Console.out(answer + "\n")

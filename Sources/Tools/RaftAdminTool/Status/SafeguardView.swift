@@ -2,7 +2,7 @@ internal import RaftProtocol
 
 /// Compares what should be the same on all members.
 struct SafeguardView {
-    /// Those that have answered. Before 0.5.0 they report no safeguards.
+    /// Those that have answered.
     let members: [(id: NodeID, safeguards: Safeguards?)]
 
     /// `generation ID`; nil unless all members that have one agree.
@@ -13,7 +13,7 @@ struct SafeguardView {
         return "generation \(Self.text(ofGeneration: id))" + (attempt > 1 ? ", attempt \(attempt)" : "")
     }
 
-    /// Says that nobody is set to make regular backups; nil if somebody is, or if only witnesses and old releases answer.
+    /// Says that nobody is set to make regular backups; nil if somebody is, or if only witnesses answer.
     var missingBackupsLine: String? {
         guard Set(members.compactMap(\.safeguards?.backups)) == [Safeguards.noBackups] else { return nil }
         return "no member that answers makes regular backups; set RAFT_BACKUP or --backup"
@@ -35,12 +35,6 @@ struct SafeguardView {
         if difference(in: \.revocations) == nil, let counts = difference(in: \.allRevocations) {
             notes.append(
                 "only some members remember revocations that later lists have dropped, as is usual for expired certificates: \(counts)"
-            )
-        }
-        let old = members.filter { $0.safeguards == nil }.map(\.id)
-        if !old.isEmpty {
-            notes.append(
-                "\(old.named): a release before 0.5.0 checks only the revocations in its own --crl, makes backups also in a drill, and is not compared with the other members"
             )
         }
         return notes.map { MemberText.escaped($0) }

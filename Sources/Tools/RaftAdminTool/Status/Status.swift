@@ -65,8 +65,7 @@ package struct Status: AsyncParsableCommand {
     private func show(_ status: ClusterStatus, warnings: [String]) throws {
         switch options.output {
         case .table:
-            // The verdict comes first, but on standard error, because scripts read the first line of the output.
-            if let note = status.leaderNote { Console.error("\(note); the reasons are below the table") }
+            if let note = status.leaderNote { try Console.out("\(note); the reasons are below the table\n") }
             try Console.out(
                 "cluster \(status.cluster)\(options.group.map { ", group \($0)" } ?? ""), term \(status.term)\n")
             try Console.out(status.table.text(color: Console.usesColor))

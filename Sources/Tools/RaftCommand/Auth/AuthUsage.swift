@@ -20,7 +20,7 @@ struct AuthUsage: AsyncParsableCommand {
         let status = try await options.withClient(.admin) { try await Status.gather($0, $1) }
         guard let report = status.permissions else {
             throw Failure(
-                .unavailable, "no node reports its users; that needs a server of release 0.4.0 that has caught up")
+                .unavailable, "no node reports its users; that needs a server that has caught up")
         }
         try Console.out(options.output == .json ? report.json.text + "\n" : Self.text(report))
     }

@@ -55,7 +55,10 @@ enum KeyValueData: ServerData {
         case .checkpointLeases(let checkpoint): "idle times of \(checkpoint.idleMilliseconds.count) leases"
         case .refuse(let reason): "refused: \(reason)"
         case .raiseRevision(let revision): "continue with revision \(revision)"
-        case .setQuota: ""
+        case .setQuota(let quota):
+            quota.byteCount == 0
+                ? "remove the quota of node \(quota.member)"
+                : "set the quota of node \(quota.member) to \(quota.byteCount) bytes"
         case .put(let key, let value): "put \(ByteText.shown(key)) \(ByteText.shown(value))"
         case .delete(let key): "delete \(ByteText.shown(key))"
         case .compareAndSwap(let key, let expectation, let value):
@@ -89,8 +92,11 @@ enum KeyValueData: ServerData {
         case .refuse(let reason): [.init("operation", .string("refuse")), .init("text", .string(reason))]
         case .raiseRevision(let revision):
             [.init("operation", .string("raise")), .init("revision", .number(revision))]
-        // As release 0.3.0 shows it.
-        case .setQuota: fields(.transaction(KeyValueTransaction()))
+        case .setQuota(let quota):
+            [
+                .init("operation", .string("quota")), .init("member", .number(quota.member)),
+                .init("bytes", .number(quota.byteCount)), .init("historyBytes", .number(quota.historyBytes)),
+            ]
         case .put(let key, let value):
             [.init("operation", .string("put")), JSON.bytes("key", key), JSON.bytes("value", value)]
         case .delete(let key): [.init("operation", .string("delete")), JSON.bytes("key", key)]

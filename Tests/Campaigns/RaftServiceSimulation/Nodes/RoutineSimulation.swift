@@ -53,11 +53,6 @@ private final class RoutineOperator<Output: Sendable> {
         }
         // A leader tolerates a second of lag, so in a younger cluster even an empty state counts as caught up.
         try pass(.seconds(2))
-        // Until the cluster keeps such outputs in its sessions, a lost answer leaves a write in doubt.
-        try poll("the cluster's version was not raised") {
-            Output.self == UInt64.self
-                || voters.allSatisfy { $0.node?.status.clusterVersion ?? .first >= .plainOutputs }
-        }
         var events = [restartAll, restartOne, handOver, handOverWithReads, replace, backUp, renewCertificates]
         if voters.count == 3 { events += [grow] }
         events = Array(events.shuffled(using: &random).prefix(5))

@@ -75,7 +75,7 @@ final class ServiceChannel: MemberChannel, DirectChannel, @unchecked Sendable {
     }
 
     /// The steps of a backup reach some hosts much later than others.
-    func callMember(_ method: Method, _ request: [UInt8], timeout: Duration, completion: @escaping HostCalls.Reply) {
+    func call(_ method: Method, _ request: [UInt8], timeout: Duration, completion: @escaping HostCalls.Reply) {
         guard let number = begin(Call(endsInDoubt: false, reply: completion), timeout) else { return }
         let milliseconds: Int64 = method.id == PeerMethods.revocations.id ? 0 : world.pick([0, 0, 30, 250])
         caller.later(milliseconds * 1_000_000) { [self] in

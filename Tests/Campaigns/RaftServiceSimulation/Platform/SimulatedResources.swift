@@ -68,7 +68,6 @@ final class SimulatedResources: HostResources, ProcessServices, @unchecked Senda
 
     var network: any HostNetwork { platform.network }
     var isListening: Bool { forClients != nil }
-    var olderMembers: @Sendable () -> Set<NodeID> { { [] } }
 
     var dial: HostCalls.Dial {
         { [unowned world = platform.host.world, tasks = platform.tasks, principal] host, _, timeout, done in

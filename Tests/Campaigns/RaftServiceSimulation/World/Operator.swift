@@ -80,8 +80,7 @@ struct Operator {
         guard let versions = programVersions, versions.refusal(ofRaisingTo: version) == nil else { return false }
         for leader in world.groups.compactMap(world.leader) {
             let _: Result<Void, RaftError>? = try world.result { done in
-                leader.raft.change(.version(leader.status.clusterVersion), ifUnchangedSince: nil, timeout: .seconds(2))
-                {
+                leader.raft.change(.programVersion(version), ifUnchangedSince: nil, timeout: .seconds(2)) {
                     done($0.map { _ in })
                 }
             }

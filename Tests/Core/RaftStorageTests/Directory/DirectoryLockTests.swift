@@ -81,15 +81,15 @@ struct DirectoryLockTests {
 
 /// Some file systems need free space even to rewrite a file. This one has none for the lock file.
 private final class FullLockFile: ForwardingFileSystem, @unchecked Sendable {
-    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let file = try super.open(path, mode)
         return path.hasSuffix("/lock") ? FullFile(file) : file
     }
 }
 
-private final class FullFile: FileHandle {
-    private let base: any FileHandle
-    init(_ base: any FileHandle) { self.base = base }
+private final class FullFile: StorageFile {
+    private let base: any StorageFile
+    init(_ base: any StorageFile) { self.base = base }
 
     var path: String { base.path }
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(RaftError) -> Int {

@@ -23,7 +23,7 @@ private final class OpenSharedLog {
     let scheduler = Scheduler(seed: 1)
     let log: SharedLog
 
-    init(_ disk: any FileSystem) throws {
+    init(_ disk: any StorageFileSystem) throws {
         var random = RandomSource(seed: 1)
         let loop = SimulatedLoop(scheduler: scheduler, lifetime: ProcessLifetime(node: 1), latency: 1...1, seed: 1)
         let directory = try DataDirectory.open(
@@ -156,7 +156,7 @@ private final class Script {
 }
 
 /// Runs a check in the middle of the disk loop's work, where another thread could read.
-private final class WatchedRemovals: FileSystem, @unchecked Sendable {
+private final class WatchedRemovals: StorageFileSystem, @unchecked Sendable {
     // @unchecked: a test uses it on one thread only.
     let disk = SimulatedFileSystem()
     var onRemoval = {}
@@ -168,7 +168,7 @@ private final class WatchedRemovals: FileSystem, @unchecked Sendable {
 
     var processID: Int { disk.processID }
     func kind(of path: String) throws(RaftError) -> FileKind? { try disk.kind(of: path) }
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle { try disk.open(path, mode) }
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile { try disk.open(path, mode) }
     func rename(_ path: String, to newPath: String) throws(RaftError) { try disk.rename(path, to: newPath) }
     func list(_ directory: String) throws(RaftError) -> [String] { try disk.list(directory) }
     func makeDirectory(_ path: String) throws(RaftError) { try disk.makeDirectory(path) }

@@ -246,7 +246,7 @@ struct SegmentPreparerTests {
 private final class FewFiles: ForwardingFileSystem, @unchecked Sendable {
     let refuses = Locked(false)
 
-    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         if path.hasSuffix(".segment"), refuses.withLock({ $0 }) {
             throw RaftError(.storage, "cannot open \(path): Too many open files (error 24)")
         }

@@ -259,15 +259,15 @@ private final class WatchedFileSystem: ForwardingFileSystem, @unchecked Sendable
     /// The error for the next part that is written back.
     let failure = Locked<RaftError?>(nil)
 
-    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle {
+    override func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         WatchedFile(try super.open(path, mode), self)
     }
 }
 
-private final class WatchedFile: FileHandle {
-    private let base: any FileHandle
+private final class WatchedFile: StorageFile {
+    private let base: any StorageFile
     private let watcher: WatchedFileSystem
-    init(_ base: any FileHandle, _ watcher: WatchedFileSystem) {
+    init(_ base: any StorageFile, _ watcher: WatchedFileSystem) {
         self.base = base
         self.watcher = watcher
     }

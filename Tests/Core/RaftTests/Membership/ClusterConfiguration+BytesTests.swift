@@ -127,8 +127,8 @@ struct ClusterConfigurationBytesTests {
         }
         #expect(try read((0, 6, [2, 0])) == .init(version: .places))
         #expect(try read((0, 7, [5, 0, 0, 1])) == .init(version: .places, applicationVersion: 0x0100_0005))
-        let error = #expect(throws: RaftError.self) { try read((0, 6, [8, 0])) }
-        #expect(error?.message.contains("cluster version 8 refused: this release supports 1 to 7") == true)
+        let error = #expect(throws: RaftError.self) { try read((0, 6, [9, 0])) }
+        #expect(error?.message.contains("cluster version 9 refused: this release supports 1 to 8") == true)
     }
 
     @Test("A witness never leads, and its vote alone is no set of voters")

@@ -6,7 +6,7 @@ import Testing
 struct ClusterConfigurationTests {
     typealias Member = ClusterConfiguration.Member
 
-    static let joint = Desk<FollowerRules>.configuration([1, 2, 3], [3, 4], [7])
+    static let joint = Desk<FollowerRules>.configuration([1, 2, 3], [3, 4], [7], version: .first)
 
     @Test("Decoding restores what was encoded, and equal configurations have equal bytes")
     func roundTrip() throws {

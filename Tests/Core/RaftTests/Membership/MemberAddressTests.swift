@@ -15,16 +15,6 @@ struct MemberAddressTests {
         }
     }
 
-    @Test("The first address with two parts raises the cluster version")
-    func version() throws {
-        var settings = Configuration(id: 1)
-        settings.environment.needsPorts = true
-        let plain = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
-        let split = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1+a:2")])
-        #expect(split.versionedForAddresses(after: plain, settings).policy.version == .peerAddresses)
-        for same in [plain, split] { #expect(same.versionedForAddresses(after: same, settings) == same) }
-    }
-
     @Test("A leader records no address that it could not call")
     func changes() {
         var settings = Configuration(id: 1)

@@ -97,11 +97,11 @@ struct MembershipChangeTests {
         #expect(try Self.places(.zone(2, "b"), in: zoned).get() == nil)
         let cleared = try #require(try Self.places(.zone(2, nil), in: zoned).get())
         #expect(cleared.members == Self.start.members)
-        #expect(cleared.policy == .init(version: .places), "older releases cannot read what is in the log already")
+        #expect(cleared.policy == Self.start.policy)
         let led = try #require(try Self.places(.preferredZone("b"), in: zoned).get())
         #expect(led.preference(of: 2) == .preferred)
         let copied = try #require(try Self.places(.durableZones(2), in: led).get())
-        #expect(copied.policy == .init(preferredZone: "b", durableZones: 2, version: .places))
+        #expect(copied.policy == .init(preferredZone: "b", durableZones: 2, version: .lowest))
         #expect(try Self.next(.add(9, address: "i:1"), in: copied).policy == copied.policy, "later changes keep it")
         for (request, configuration, code) in [
             (.zone(9, "b"), zoned, .unknownNode), (.zone(2, ""), zoned, .invalidConfiguration),

@@ -71,11 +71,11 @@ struct MembershipHistoryTests {
         #expect(history.leaseWindow == nil)
     }
 
-    @Test("The lease window of the committed configuration counts below a change, its reversal and the loss of a zone")
+    @Test("The lease window of the committed configuration counts below all entries that may follow it uncommitted")
     func uncommittedChanges() throws {
         var history = MembershipHistory()
         let members = configuration(1, 2).members
-        for (index, window) in [4, 3, 2, 1, 1].enumerated() {
+        for (index, window) in [4, 3, 2, 1, 1, 1].enumerated() {
             history.append(
                 try ClusterConfiguration(voters: members, leaseWindow: .seconds(window)),
                 at: LogID(LogIndex(UInt64(index + 1)), 1))

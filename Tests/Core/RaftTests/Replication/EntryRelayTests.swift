@@ -22,7 +22,7 @@ struct EntryRelayTests {
                 var request = AppendRequest(
                     term: 2, leader: 2, stream: StreamID(13), sequence: sequence, previous: .zero, leaderCommit: 0,
                     entries: [])
-                request.carrier = 1
+                request.relay = 1
                 relay.assumeIsolated { [request] in $0.pass(request, to: peer) }
             }
         }

@@ -34,11 +34,11 @@ struct FollowingTests {
 
     static func append(
         after previous: LogID = LogID(2, 2), _ entries: [EntryBatch] = [batch(from: 3, [2])],
-        passOn: [AppendRequest.Neighbour] = [], carrier: NodeID? = nil, stream: StreamID = StreamID(9)
+        relayTargets: [AppendRequest.RelayTarget] = [], relay: NodeID? = nil, stream: StreamID = StreamID(9)
     ) -> AppendRequest {
         var request = AppendRequest(
             term: 2, leader: 2, stream: stream, sequence: 7, previous: previous, leaderCommit: 0, entries: entries)
-        (request.passOn, request.carrier) = (passOn, carrier)
+        (request.relayTargets, request.relay) = (relayTargets, relay)
         return request
     }
 
@@ -58,13 +58,13 @@ struct FollowingTests {
     @Test("It passes entries on before it writes them, with the neighbour's own stream and number, and only once")
     func passesOn() {
         let desk = Self.follower()
-        let request = Self.append(passOn: [
+        let request = Self.append(relayTargets: [
             .init(node: 3, stream: StreamID(13), sequence: 41), .init(node: 4, stream: StreamID(14), sequence: 2),
         ])
         let acts = desk.step([desk.request(.append(request))]).acts
         #expect(acts.map(\.kind) == ["pass on", "pass on", "write(append, then reply)"])
         var copy = request
-        (copy.stream, copy.sequence, copy.passOn, copy.carrier) = (StreamID(13), 41, [], 1)
+        (copy.stream, copy.sequence, copy.relayTargets, copy.relay) = (StreamID(13), 41, [], 1)
         #expect(acts.first == .relay(copy, to: 3))
         #expect(copy.previous == request.previous && PeerRequest.append(copy).sender == 1)
     }
@@ -72,7 +72,7 @@ struct FollowingTests {
     @Test("Entries of an old or a second leader are not passed on")
     func notPassedOn() {
         let desk = Self.follower()
-        var old = Self.append(passOn: [.init(node: 3, stream: StreamID(13), sequence: 41)])
+        var old = Self.append(relayTargets: [.init(node: 3, stream: StreamID(13), sequence: 41)])
         var second = old
         old.term = 1
         second.leader = 3
@@ -85,12 +85,12 @@ struct FollowingTests {
     func acknowledges() {
         let link = LinkPath()
         let desk = Self.follower(link)
-        desk.step([desk.request(.append(Self.append(carrier: 3)))])
+        desk.step([desk.request(.append(Self.append(relay: 3)))])
         #expect(Self.paths(desk) == [ObjectIdentifier(link)])
         #expect(desk.state.log.last == LogID(3, 2))
-        desk.step([desk.request(.append(Self.append(after: LogID(9, 2), [], carrier: 3)))])
+        desk.step([desk.request(.append(Self.append(after: LogID(9, 2), [], relay: 3)))])
         #expect(Self.paths(desk) == [ObjectIdentifier(link)], "so is a gap")
-        desk.step([desk.request(.append(Self.append(after: LogID(9, 2), [], carrier: 3, stream: StreamID(8))))])
+        desk.step([desk.request(.append(Self.append(after: LogID(9, 2), [], relay: 3, stream: StreamID(8))))])
         #expect(Self.paths(desk) == [ObjectIdentifier(desk.path)], "the leader has a new stream")
         desk.step([desk.request(.append(Self.append(after: LogID(9, 2), [])))])
         #expect(Self.paths(desk) == [ObjectIdentifier(desk.path)])
@@ -101,9 +101,9 @@ struct FollowingTests {
         let desk = Self.follower(makesSnapshots: true)
         let deadline = desk.rules.deadline(desk.state)
         desk.now += .ms(900)
-        desk.step([desk.request(.append(Self.append(carrier: 3)))])
+        desk.step([desk.request(.append(Self.append(relay: 3)))])
         var part = piece(of: manifest(7, 2), term: 2, leader: 2)
-        part.carrier = 3
+        part.relay = 3
         #expect(desk.step([desk.request(.snapshot(part))]).acts.contains { $0.kind == "receive snapshot" })
         #expect(desk.rules.deadline(desk.state) == deadline)
         desk.now += .ms(100)
@@ -162,7 +162,7 @@ struct FollowingTests {
                 $0.zone = "paris"
                 $0.environment.isWitness = true
             })
-        #expect(new.zone == "paris" && new.isWitness && new.takesPassedOn)
+        #expect(new.zone == "paris" && new.isWitness && new.acceptsRelayed)
         let known = Desk(
             FollowerRules(), term: 2, log: [1, 2],
             configuration: try ClusterConfiguration(
@@ -180,7 +180,7 @@ struct FollowingTests {
         guard case .reply(let first)? = desk.effects.first, case .heartbeat(let single) = first.reply else {
             throw Unexpected("the heartbeat got no reply")
         }
-        #expect(!single.takesPassedOn, "this path serves one reply only")
+        #expect(!single.acceptsRelayed, "this path serves one reply only")
     }
 
     // MARK: Snapshots
@@ -198,7 +198,7 @@ struct FollowingTests {
         let orders = desk.effects.compactMap { effect -> OutgoingSnapshot? in
             if case .sendSnapshot(_, let order) = effect { order } else { nil }
         }
-        #expect(orders.map(\.carrier) == [1] && orders.map(\.leader) == [2])
+        #expect(orders.map(\.relay) == [1] && orders.map(\.leader) == [2])
         #expect(beat(Self.recipient).map(\.kind) == ["reply"], "once")
         var moved = Self.recipient
         moved.stream = StreamID(23)

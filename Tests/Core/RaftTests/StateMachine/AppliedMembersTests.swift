@@ -56,7 +56,7 @@ struct AppliedMembersTests {
     {
         try ClusterConfiguration(
             voterSets: sets, members: Set(sets.joined()).map { .init(id: $0, address: "n\($0):1") }, leaving: leaving,
-            policy: .init(applicationVersion: version))
+            policy: .init(version: .newest, applicationVersion: version))
     }
 
     /// Node 4 is removed in version 1. In version 2, the removal of node 3 is undone once, and then completed.

@@ -110,11 +110,13 @@ struct ApplierSessionsTests {
         #expect(stage.told() == ["failed stateMachine"])
     }
 
-    @Test("A state machine that stores its own state but not the sessions is refused")
-    func notKept() {
-        var machine = ApplierTests.Recorder()
-        machine.held = LogID(3, 1)
-        guard case .failure(let error)? = Stage(machine).open() else { return #expect(Bool(false), "accepted") }
+    @Test("A state machine that stores its own state but not the sessions is refused, even while it is empty")
+    func notKept() throws {
+        struct Forgetful: StateMachine {
+            var lastApplied: LogID? { nil }
+            func apply(_ command: ApplierTests.Recorder.Word, at id: LogID) {}
+        }
+        let error = try #require(ApplierTests.refusal(of: Forgetful()))
         #expect(error.code == .stateMachine && error.message.contains(".kept"))
     }
 

@@ -46,7 +46,7 @@ struct ApplierSkippingTests {
         func propose(_ amount: Double, in request: SessionRequest? = nil) -> Caller {
             let caller = Caller()
             if let request {
-                node.propose(.init(amount), in: request) { caller.note($0) }
+                node.propose(.init(amount), options: ProposalOptions(session: request)) { caller.note($0) }
             } else {
                 node.propose(.init(amount)) { caller.note($0) }
             }

@@ -48,13 +48,25 @@ struct ApplierTests {
         }
         var words: [String] = []
         var failsAt: String?
-        var held: LogID?
-        var lastApplied: LogID? { held }
         mutating func apply(_ command: Word, at id: LogID) throws -> Int {
             if command.text == failsAt { throw RaftError(.stateMachine, "no more room") }
             words.append(command.text)
             return words.count
         }
+    }
+
+    /// Why an applier does not open this state machine; nil if it does.
+    static func refusal(of machine: sending some StateMachine, logEnd: LogID = .zero) -> RaftError? {
+        let loop = ManualLoop()
+        let applier = Applier(
+            machine: machine, loop: loop, node: MessageQueue(loop: loop),
+            reader: LogReader(store: MemoryLogStore(), loop: loop), maximumBytes: 60)
+        let refusal = Locked<RaftError?>(nil)
+        applier.open(ApplierStart(logEnd: logEnd)) { result in
+            if case .failure(let error) = result { refusal.withLock { $0 = error } }
+        }
+        loop.run()
+        return refusal.withLock { $0 }
     }
 
     func words(_ texts: [String], from first: LogIndex) -> EntryBatch {
@@ -189,11 +201,13 @@ struct ApplierTests {
 
     @Test("A state machine that is ahead of its log is refused")
     func ahead() {
-        var machine = Recorder()
-        machine.held = LogID(9, 1)
-        let stage = Stage(machine)
-        guard case .failure(let error)? = stage.open(LogID(8, 1)) else { return #expect(Bool(false), "accepted") }
-        #expect(error.code == .stateMachine)
+        struct Ahead: StateMachine {
+            static var sessions: SessionSupport { .none }
+            var lastApplied: LogID? { LogID(9, 1) }
+            func apply(_ command: Recorder.Word, at id: LogID) {}
+        }
+        #expect(Self.refusal(of: Ahead(), logEnd: LogID(8, 1))?.code == .stateMachine)
+        #expect(Self.refusal(of: Ahead(), logEnd: LogID(9, 1)) == nil)
     }
 
     /// A state machine whose files end with a chosen entry.

@@ -35,6 +35,14 @@ struct NodeHandleTests {
         #expect((empty.admit(hello(2)) == .accepted) != joinsDrill)
     }
 
+    @Test("A member of a release before 0.8.0 is refused, with the step to take")
+    func earlierRelease() {
+        var old = hello(2)
+        old.versions.cluster = ClusterVersion(rawValue: 6)
+        guard case .refused(let reason) = handle().admit(old) else { return #expect(Bool(false), "admitted") }
+        #expect(reason.contains("upgrade all members to 0.8.0 first"))
+    }
+
     @Test("Its hello message identifies the node")
     func says() {
         var expected = Hello(

@@ -74,13 +74,13 @@ final class Desk<Rules: RoleRules> {
     }
 
     static func configuration(
-        _ voters: [NodeID], _ nextVoters: [NodeID]? = nil, _ learners: [NodeID] = []
+        _ voters: [NodeID], _ nextVoters: [NodeID]? = nil, _ learners: [NodeID] = [], version: ClusterVersion = .lowest
     ) -> ClusterConfiguration {
         let ids = Set(voters + (nextVoters ?? []) + learners).sorted()
         do {
             return try ClusterConfiguration(
                 voterSets: [voters] + (nextVoters.map { [$0] } ?? []),
-                members: ids.map { .init(id: $0, address: "node-\($0)") })
+                members: ids.map { .init(id: $0, address: "node-\($0)") }, policy: .init(version: version))
         } catch { preconditionFailure("the test built an invalid configuration: \(error)") }
     }
 

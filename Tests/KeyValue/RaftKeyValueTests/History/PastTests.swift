@@ -144,38 +144,4 @@ struct PastTests {
         try machine.run(from: 4, [.put("a", "4")])
         #expect(try read(machine, at: 3).map(\.value) == [[51]])
     }
-
-    @Test(
-        "Older versions can read a snapshot: past states are ordinary changes, in order, before the start of the history"
-    )
-    func forOlderVersions() throws {
-        let machine = try KeyValueMachine(in: directory)
-        try machine.run(
-            from: 1,
-            [
-                .put("a", "1"), .put("b", "1"), .put("c", "1"), .compact(through: 3), .put("b", "2"), .delete("a"),
-                .put("b", "3"),
-            ])
-        var bytes: [UInt8] = []
-        try machine.snapshot().write { bytes += $0 }
-        #expect(bytes.starts(with: KeyValueRecord.header))
-        var rest = ByteReader(bytes.dropFirst(KeyValueRecord.header.count), of: "snapshot")
-        var positions: [ChangePosition] = []
-        while !rest.rest.isEmpty {
-            // The records that version 7ecbfa3 knows, and its check of a change.
-            switch try rest.take(UInt8.self) {
-            case 1:
-                let (key, value) = (Int(try rest.take(UInt32.self)), Int(try rest.take(UInt32.self)))
-                _ = try rest.take(count: 32 + key + value)
-            case 2:
-                let changes = try KeyChange.all(decoding: try rest.take(count: Int(try rest.take(UInt32.self))))
-                #expect(changes.count == 1)
-                positions += changes.map(\.position)
-            case 3: #expect(try rest.take(UInt64.self) == 3)
-            case let kind: Issue.record("a record of kind \(kind)")
-            }
-        }
-        #expect(positions.map(\.revision) == [0, 0, 0, 5, 6, 7])
-        #expect(zip(positions, positions.dropFirst()).allSatisfy { $0 < $1 })
-    }
 }

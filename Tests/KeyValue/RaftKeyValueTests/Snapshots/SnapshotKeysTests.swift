@@ -6,8 +6,8 @@ import Testing
 
 @Suite("Reading keys from a snapshot")
 struct SnapshotKeysTests {
-    @Test("Each revision of the history has the keys that the store had then", arguments: [1, 2] as [UInt32])
-    func revisions(version: UInt32) throws {
+    @Test("Each revision of the history has the keys that the store had then")
+    func revisions() throws {
         let directory = try TemporaryDirectory()
         defer { withExtendedLifetime(directory) {} }
         let machine = try KeyValueMachine(in: directory, "state")
@@ -19,7 +19,7 @@ struct SnapshotKeysTests {
             try machine.run(from: index, [index == 50 ? .compact(through: 25) : command])
             states[index] = try machine.dump()
         }
-        let snapshot = try machine.snapshot(for: version).stored(through: LogID(term: 1, index: 60))
+        let snapshot = try machine.snapshot().stored(through: LogID(term: 1, index: 60))
         func keys(_ range: KeyRange, _ revision: UInt64?) throws -> [KeyValue] {
             var found: [KeyValue] = []
             try SnapshotKeys(of: snapshot, in: range, revision: revision).read { found.append($0) }

@@ -158,15 +158,14 @@ struct SnapshotTests {
     }
 
     @Test(
-        "A value that is still in the history is written once, as soon as every member can read that",
-        arguments: [(0, 150), (1, 150), (2, 100)] as [(UInt32, Int)])
-    func valuesOnce(version: UInt32, valueCount: Int) throws {
+        "A value that is still in the history is written once")
+    func valuesOnce() throws {
         let source = try KeyValueMachine(in: directory, "source")
         try fill(source, 1...100, size: 100_000)
         try source.run(from: 101, [.compact(through: 50)])
         let last = LogID(term: 1, index: 101)
-        let reader = try store(source.snapshot(for: version), through: last)
-        #expect(Int(reader.manifest.byteCount) / 100_000 == valueCount)
+        let reader = try store(source.snapshot(), through: last)
+        #expect(Int(reader.manifest.byteCount) / 100_000 == 100)
         let summary = try KeyValueSummary(of: reader)
         #expect(summary.keyCount == 100)
         #expect(summary.byteCount == (try source.dump().map { $0.key.count + $0.value.count }.reduce(0, +)))
@@ -185,7 +184,7 @@ struct SnapshotTests {
         let source = try KeyValueMachine(in: directory, "source")
         try source.run(from: 1, [.put("a", "1")])
         var bytes: [UInt8] = []
-        try source.snapshot(for: KeyValueCommand.newestVersion).write { bytes += $0 }
+        try source.snapshot().write { bytes += $0 }
         KeyValueRecord.append(reference: Array(key.utf8), revision: revision, valueCount: valueCount, to: &bytes)
         let last = LogID(term: 1, index: 2)
         var contents = SnapshotContents(try store(StateSnapshot { [bytes] in try $0(bytes[...]) }, through: last))

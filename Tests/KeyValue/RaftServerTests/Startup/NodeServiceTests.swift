@@ -171,16 +171,14 @@ struct NodeServiceTests {
         #expect(warnings.first?.contains("If node 1 was ever part of this cluster, stop it now") == true)
     }
 
-    @Test("A node that is bootstrapped again says that its data was lost")
+    @Test("A node whose data was lost is not bootstrapped again")
     func bootstrappedAgain() async throws {
-        let lines = Locked<[String]>([])
-        for isSecond in [false, true] {
-            let service = try await NodeService.start(
-                try configuration(), logger: Logger(label: "test") { _ in WarningLog(lines: lines) })
-            await service.stop()
-            #expect(lines.withLock { $0.contains { $0.contains("node 1 has had data there") } } == isSecond)
-            try FileManager.default.removeItem(atPath: try configuration().data)
+        await (try NodeService.start(try configuration(), logger: logger)).stop()
+        try FileManager.default.removeItem(atPath: try configuration().data)
+        let error = await #expect(throws: (any Error).self) {
+            await (try NodeService.start(try configuration(), logger: logger)).stop()
         }
+        #expect(error.map { "\($0)" }?.contains("node 1 has had data there") == true)
     }
 
     @Test("Every call has its effect, and many concurrent calls do not disturb each other")

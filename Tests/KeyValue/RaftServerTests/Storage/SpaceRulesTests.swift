@@ -59,14 +59,13 @@ struct SpaceRulesTests {
         #expect(large.snapshotPolicy.logBytes == 256 << 20 && large.maximumHeldBytes == 1 << 30)
     }
 
-    @Test("A learner announces nothing and takes its quota back, and a voter replaces one of an older version")
+    @Test("A learner announces nothing, and a voter replaces one of an older version")
     func learners() {
         let own = MemberQuota(member: 1, byteCount: 1600, historyBytes: 800)
         func due(_ quotas: [UInt64: Int], voters: [NodeID]) -> MemberQuota? {
             SpaceRules.announcement(usage(0, quotas: quotas), own: own, isChosen: true, isLeader: false, voters: voters)
         }
         #expect(due([:], voters: [2]) == nil)
-        #expect(due([1: 1600], voters: [2]) == MemberQuota(member: 1, byteCount: 0))
         #expect(due([1: 1600], voters: [1]) == own)
     }
 

@@ -39,8 +39,6 @@ struct ItemDecoder: Decoder {
     private func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if type == [UInt8].self, let value = try bytes(type) as? Value { return value }
         if let value = try FoundationData.make(type, from: { try bytes(type) }) {
-            // A leader learns from a forwarded command that the next version is needed.
-            _ = DataForm.allowsBytes?()
             return value
         }
         let value = try Value(from: self)

@@ -69,7 +69,7 @@ struct ItemEncoder: Encoder {
             return try value.sortedItem { try inner(nil).item(of: $0) }
         default:
             if let bytes = FoundationData.bytes(of: value) {
-                return DataForm.allowsBytes?() == true ? .bytes(bytes) : .numbers(bytes)
+                return .bytes(bytes)
             }
             let encoder = inner(nil, levels: 0)
             try value.encode(to: encoder)

@@ -228,7 +228,7 @@ struct ProtocolAttackTests {
         let lab = try AttackLab()
         let tls = try lab.context(purpose)
         var server = try lab.raw(purpose, Forge.leaf("URI:raft://test/peer/2", by: lab.root))
-        server.says = ServerAttack.settings
+        server.says = RawFrame.settings
         var reasons: [String] = []
         for saysGoodbye in [true, false] {
             // Settings of up to 44 bytes, a ping and a request have arrived. The connection then ends at the end of a frame.

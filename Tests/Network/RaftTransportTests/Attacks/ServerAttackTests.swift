@@ -12,9 +12,6 @@ struct ServerAttack: Sendable, CustomTestStringConvertible {
     var change: @Sendable (inout RawTLS) -> Void = { _ in }
     var testDescription: String { name }
 
-    static let settings: [UInt8] =
-        [16, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0] + [UInt8](repeating: 1, count: 16)
-
     private static func names(_ name: String, _ names: String?) -> ServerAttack {
         ServerAttack(name: name) { lab, _ in try Forge.leaf(names, by: lab.root) }
     }
@@ -72,8 +69,19 @@ struct ServerAttackTests {
 
     private func server(_ lab: AttackLab, _ purpose: Purpose, _ forged: Forged) throws -> RawTLS {
         var raw = try lab.raw(purpose, forged)
-        raw.says = ServerAttack.settings
+        raw.says = RawFrame.settings
         return raw
+    }
+
+    @Test("A member that names no wire version is refused, with the step to take")
+    func earlierRelease() async throws {
+        let lab = try AttackLab()
+        var old = try server(lab, .peer, try Forge.leaf("URI:raft://test/peer/2", by: lab.root))
+        old.says = RawFrame.frame(1, [UInt8](repeating: 1, count: 12))
+        let tls = try lab.context(.peer)
+        let refusal = try await old.serve { port in await dial(lab, .peer, tls, port) }
+        #expect(refusal?.message.contains("upgrade all members to 0.8.0 first") == true)
+        await lab.stop()
     }
 
     @Test("A server with a bad certificate or protocol is refused for every purpose", arguments: ServerAttack.all)

@@ -20,7 +20,7 @@ struct PeerCodecTracesTests {
         append.traced = [TracedEntry(index: 8, span: try Self.longest(8))]
         #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.append(append))) == .append(append))
         append.traced = try (0..<16).map { TracedEntry(index: LogIndex(.max), span: try Self.longest($0)) }
-        append.passOn = [.init(node: 2, stream: StreamID(rawValue: 3), sequence: 4)]
+        append.relayTargets = [.init(node: 2, stream: StreamID(rawValue: 3), sequence: 4)]
         #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.append(append))) == .append(append))
 
         var forward = ForwardRequest(sender: 3, id: 4, kind: .command, payload: [5])

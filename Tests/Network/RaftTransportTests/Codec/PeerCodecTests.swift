@@ -117,17 +117,17 @@ struct PeerCodecTests {
             term: 4, leader: 1, stream: StreamID(rawValue: 9), sequence: 9, previous: LogID(term: 3, index: 7),
             leaderCommit: 5, entries: [Self.batch(8, term: 4, [[UInt8](repeating: 7, count: 100_000)])])
         for count in [1, 2, 50] as [UInt64] {
-            append.passOn = (1...count).map {
+            append.relayTargets = (1...count).map {
                 .init(node: NodeID($0), stream: StreamID(rawValue: UInt64.max - $0), sequence: $0 << 40)
             }
             #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.append(append))) == .append(append))
         }
-        append.passOn = []
-        append.carrier = 300
+        append.relayTargets = []
+        append.relay = 300
         guard case .append(let carried) = try PeerCodec.decodeRequest(PeerCodec.encode(.append(append))) else {
             return #expect(Bool(false), "not an append")
         }
-        #expect(carried == append && carried.carrier == 300 && PeerRequest.append(carried).sender == 300)
+        #expect(carried == append && carried.relay == 300 && PeerRequest.append(carried).sender == 300)
 
         let manifest = SnapshotManifest(
             id: SnapshotID(builder: Incarnation(rawValue: 5), number: 7), last: LogID(term: 3, index: 9),
@@ -136,7 +136,7 @@ struct PeerCodecTests {
         var piece = SnapshotRequest(
             term: 3, leader: 1, stream: StreamID(rawValue: 4), manifest: manifest, offset: 0, checksum: 2,
             bytes: [1, 2, 3])
-        piece.carrier = 2
+        piece.relay = 2
         #expect(try PeerCodec.decodeRequest(PeerCodec.encode(.snapshot(piece))) == .snapshot(piece))
 
         var heartbeat = HeartbeatRequest(
@@ -157,7 +157,7 @@ struct PeerCodecTests {
             for flag in [false, true] {
                 var reply = HeartbeatReply(
                     term: 3, stream: StreamID(rawValue: 4), round: 5, isRejected: false, zone: zone,
-                    takesPassedOn: flag)
+                    acceptsRelayed: flag)
                 reply.neededState = 7
                 reply.lastApplied = zone.map { _ in flag ? 9 : 0 }
                 reply.pauseMilliseconds = 450

@@ -98,17 +98,12 @@ struct ZstandardTests {
         #expect(refusal(announcing: 10, [])?.contains("cannot be read") == true)
     }
 
-    @Test("A node says in its hello whether it can read compressed entries; one of an earlier release does not")
+    @Test("A node says in its hello whether it can read compressed entries")
     func hello() throws {
         let hello = Hello(
             cluster: "prod", node: 3, incarnation: Incarnation(rawValue: 7), bootstrap: 1, configuration: .zero)
-        let bytes = PeerCodec.encode(hello)
-        #expect(PeerCodec.abilities(hello: bytes).takesCompressed)
-        // The fields 10, 11 and 16, which the first release lacks.
-        #expect(Array(bytes.suffix(7)) == [10 << 3, 1, 11 << 3, 1, 0x80, 1, 1])
-        let earlier = Array(bytes.dropLast(7))
-        #expect(try PeerCodec.decodeHello(earlier) == hello && !PeerCodec.abilities(hello: earlier).takesCompressed)
-        #expect(!PeerCodec.abilities(hello: [0xFF]).takesCompressed)
+        #expect(PeerCodec.abilities(hello: PeerCodec.encode(hello)).takesCompressed)
+        #expect(!PeerCodec.abilities(hello: []).takesCompressed && !PeerCodec.abilities(hello: [0xFF]).takesCompressed)
     }
 }
 

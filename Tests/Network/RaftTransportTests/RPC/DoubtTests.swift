@@ -13,7 +13,7 @@ struct DoubtTests {
         let lab = try AttackLab()
         // It sends valid settings and nothing after them, not even the answer to a ping.
         var raw = try lab.raw(.client, try Forge.leaf("URI:raft://test/peer/2", by: lab.root))
-        raw.says = ServerAttack.settings
+        raw.says = RawFrame.settings
         let tls = try lab.context(.client)
         let failure = try await raw.serve { port -> RPCStatus? in
             let connection = try await RPCConnection.connect(

@@ -330,7 +330,8 @@ enum RawFrame {
     }
     static func word(_ value: UInt32) -> [UInt8] { (0..<4).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) } }
 
-    static let settings = frame(1, [UInt8](repeating: 1, count: 16))
+    /// Three limits, no cluster, no generation, and the wire version.
+    static let settings = frame(1, [UInt8](repeating: 1, count: 12) + word(0) + word(0) + word(2))
     static let ping = frame(10, [UInt8](repeating: 9, count: 8))
 
     /// A complete request.

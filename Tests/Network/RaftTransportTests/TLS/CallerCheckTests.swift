@@ -73,11 +73,6 @@ struct CallerCheckTests {
         for _ in 1...2 { caller = try check.admit(caller.uri, origin: caller.origin.encoded, via: member) }
         #expect(caller.origin.fields.map(\.1) == [member.uri] + first.origin.fields.map(\.1))
         #expect(caller.origin.address == "192.0.2.7:99")
-
-        let node = try principal(lab.leaf("peer/2", by: lab.platform))
-        let record = Dictionary(uniqueKeysWithValues: caller.origin.asRecordedByNode(via: node).fields)
-        #expect(record["serial"] == node.origin.certificates.first?.serial)
-        #expect(record["caller_serial"] == first.origin.certificates.first?.serial)
     }
 
     @Test("The certificate of an older member is not passed on as that of its caller")

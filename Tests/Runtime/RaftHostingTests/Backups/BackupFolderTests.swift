@@ -169,7 +169,7 @@ struct BackupFolderTests {
 }
 
 /// A file system that changes one byte of each larger write.
-private struct ForgetfulFileSystem: FileSystem {
+private struct ForgetfulFileSystem: StorageFileSystem {
     private let base = POSIXFileSystem()
     var processID: Int { base.processID }
     func kind(of path: String) throws(RaftError) -> FileKind? { try base.kind(of: path) }
@@ -178,13 +178,13 @@ private struct ForgetfulFileSystem: FileSystem {
     func list(_ directory: String) throws(RaftError) -> [String] { try base.list(directory) }
     func makeDirectory(_ path: String) throws(RaftError) { try base.makeDirectory(path) }
     func syncDirectory(_ path: String) throws(RaftError) { try base.syncDirectory(path) }
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any RaftStorage.FileHandle {
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         File(try base.open(path, mode))
     }
 
-    private final class File: RaftStorage.FileHandle {
-        private let base: any RaftStorage.FileHandle
-        init(_ base: any RaftStorage.FileHandle) { self.base = base }
+    private final class File: StorageFile {
+        private let base: any StorageFile
+        init(_ base: any StorageFile) { self.base = base }
         var path: String { base.path }
         func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(RaftError) -> Int {
             try base.read(into: buffer, at: offset)

@@ -53,7 +53,7 @@ struct LogStoreConformanceTests {
 
     /// Opens the log of a directory, and releases the directory before the next opening.
     private static func opener(
-        _ files: some FileSystem, _ path: String, _ lives: Locked<RandomSource>
+        _ files: some StorageFileSystem, _ path: String, _ lives: Locked<RandomSource>
     ) -> @Sendable () throws -> any LogStore {
         let held = Locked<DataDirectory?>(nil)
         return {

@@ -4,7 +4,6 @@ package struct EncodedCommand: Sendable {
     package var envelope: [UInt8] = []
     package let bytes: ArraySlice<UInt8>
     package var requiredVersion: UInt32
-    package var requiredFeature: CommandFeature?
     package var session: SessionRequest?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.
     package var takesStoredReply = true

@@ -17,8 +17,6 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         var link: (any PeerLink)?
         var isOpen = false
         var takesBatches = false
-        /// False if the leader runs a release that does not name the entry of a command.
-        var namesEntries = true
         var isClosed = false
         /// Whether the link closes once all replies have arrived. It then accepts no more commands.
         var isRetired = false
@@ -104,14 +102,8 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         }
     }
 
-    /// Sends the commands one by one if the leader runs an earlier release, or the transport cannot carry batches.
+    /// Sends the commands one by one if the transport cannot carry batches.
     private func send(_ request: ForwardRequest, on link: any PeerLink, asBatch: Bool) {
-        if request.wantsEntry, !state.withLock({ $0.namesEntries }) {
-            let text =
-                "node \(leader.id) leads, and runs a release before 0.8.0, which does not name the entry of a write; upgrade all members before you call writeWithID"
-            return linkReceived(
-                .forward(ForwardReply(id: request.id, result: .failure(RaftError(.unsupportedByMembers, text)))))
-        }
         if asBatch { return link.send(.forward(request)) }
         for position in 0..<request.commandCount { link.send(.forward(request.part(position..<position + 1))) }
     }
@@ -162,11 +154,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
     }
 
     func linkOpened(to peer: Hello) {
-        state.withLock { state in
-            state.takesBatches = peer.takesForwardedBatches
-            // The same release has brought both.
-            state.namesEntries = peer.versions.cluster >= .plainOutputs
-        }
+        state.withLock { $0.takesBatches = peer.takesForwardedBatches }
         linkOpened(peer.incarnation)
     }
 

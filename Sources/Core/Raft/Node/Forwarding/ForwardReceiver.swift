@@ -67,10 +67,7 @@ final class ForwardReceiver: Sendable {
 
     /// Proposes the commands of a request together, as far as this node's limits allow. One that is refused gets its reply
     /// at once, and does not affect the others.
-    func receive(
-        _ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void
-    ) {
+    func receive(_ request: ForwardRequest, from standing: PeerStanding, reply path: any ReplyPath) {
         var accepted = 0..<0
         var acceptedBytes = 0
         func proposeAccepted(continuingAt next: Int) {
@@ -79,7 +76,7 @@ final class ForwardReceiver: Sendable {
             acceptedBytes = 0
         }
         for position in 0..<request.commandCount {
-            if let error = refusal(of: request, at: position, from: standing, admitting: admit) {
+            if let error = refusal(of: request, at: position, from: standing) {
                 proposeAccepted(continuingAt: position + 1)
                 send(ForwardReply(id: request.id &+ UInt64(position), result: .failure(error)), on: path)
                 continue
@@ -94,10 +91,7 @@ final class ForwardReceiver: Sendable {
         proposeAccepted(continuingAt: request.commandCount)
     }
 
-    private func refusal(
-        of request: ForwardRequest, at position: Int, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void
-    ) -> RaftError? {
+    private func refusal(of request: ForwardRequest, at position: Int, from standing: PeerStanding) -> RaftError? {
         if let reason = standing.refusal(of: request.sender, forAdministrator: false) {
             // The caller is not at fault, and can ask another node.
             return RaftError(.notLeader, reason)
@@ -111,7 +105,7 @@ final class ForwardReceiver: Sendable {
             return RaftError(.deadlineExceeded, "the timeout expired before the command reached node \(settings.id)")
         }
         do throws(RaftError) {
-            try writes.check(request, at: position, from: standing, admitting: admit)
+            try writes.check(request, at: position, from: standing)
             return nil
         } catch {
             return refusal(of: request, after: error)

@@ -2,12 +2,9 @@
 protocol ForwardedWritesProtocol: Sendable {
     typealias Completion = @Sendable (ForwardReply) -> Void
 
-    /// Throws if a command of the request is held after a trap, cannot be read by every member, or is not allowed for its
+    /// Throws if a command of the request is held after a trap, or is not allowed for its
     /// sender. The code is ``RaftError/Code/corrupt`` if this state machine could not apply the bytes.
-    func check(
-        _ request: ForwardRequest, at position: Int, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void
-    ) throws(RaftError)
+    func check(_ request: ForwardRequest, at position: Int, from standing: PeerStanding) throws(RaftError)
 
     /// Turns a request whose commands are all checked into a proposal.
     ///
@@ -23,23 +20,15 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
     private let codec = OutputCodec<Machine.Output>.found
     private let traps: ReplicaTraps?
     private let check: ForwardCheck<Machine.Command>?
-    /// In this form, the leader learns whether a command needs the next version. Its sender has checked the current one.
-    private let commandForm: DataForm.Permission?
     private let sessionLimits: SessionLimits
-    private let plainOutputs: PlainOutputDemand?
 
     init(_ settings: Configuration, traps: ReplicaTraps?) {
         self.traps = traps
         check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>
-        commandForm = settings.environment.dataForm?.permission { .newest }
         sessionLimits = SessionLimits(settings)
-        plainOutputs = settings.environment.plainOutputs
     }
 
-    func check(
-        _ request: ForwardRequest, at position: Int, from standing: PeerStanding,
-        admitting admit: (CommandFeature) throws(RaftError) -> Void
-    ) throws(RaftError) {
+    func check(_ request: ForwardRequest, at position: Int, from standing: PeerStanding) throws(RaftError) {
         // An operation on a session is decoded for its proposal.
         guard request.kind != .session else { return }
         let payload = request.payload[request.range(at: position)]
@@ -50,14 +39,8 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
                 bytes = payload.dropFirst(SessionRequest.headerSize)
             }
             if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
-            func decode() throws {
-                let command = try Machine.Command(decoding: bytes)
-                if let feature = command.requiredFeature { try admit(feature) }
-                guard let reason = try check?.refusal(command, request, standing) else { return }
-                throw RaftError(.notAuthorized, reason)
-            }
-            guard let commandForm else { return try decode() }
-            try DataForm.$allowsBytes.withValue(commandForm, operation: decode)
+            let command = try Machine.Command(decoding: bytes)
+            if let reason = try check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
         } catch {
             throw Self.refusal(error, byteCount: payload.count)
         }
@@ -92,8 +75,6 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
         guard let codec else {
             throw RaftError(.corrupt, "\(Machine.Output.self) cannot be encoded, and so not be sent to another member")
         }
-        // Only `write` forwards a command with a plain output.
-        plainOutputs?.note()
         let id = request.id
         guard let count = request.ends?.count else {
             let entry = request.wantsEntry ? AppliedEntry() : nil

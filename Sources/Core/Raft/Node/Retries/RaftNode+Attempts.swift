@@ -1,5 +1,3 @@
-internal import Logging
-
 // Sends what the ``WriteQueue`` has ready, and tells it the answers. Attempts begin on the node's loop, so the commands of
 // many tasks share a proposal.
 
@@ -10,7 +8,6 @@ struct WriteSchedule {
     /// Whether a look is posted to the loop.
     var isPosted = false
     var hasEnded = false
-    var hasWarnedOfSessions = false
     /// When a command was first refused because of its version.
     var versionRefusedAt: Instant?
 
@@ -71,7 +68,6 @@ extension RaftNode {
         let bytes = try encode(command, after: [])
         if let refusal = traps?.refusal(of: bytes[...], for: Machine.self) { throw refusal }
         var encoded = EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: nil)
-        encoded.requiredFeature = command.requiredFeature
         encoded.trace = trace(ProposalOptions())?.span
         return encoded
     }
@@ -94,14 +90,14 @@ extension RaftNode {
     private func postLook() { loop.post(Block { [self] in look() }) }
 
     private func look() {
-        let (obstacle, isRemoved, version) = withStatus { ($0.obstacle, $0.isRemoved, $0.clusterVersion) }
+        let (obstacle, isRemoved) = withStatus { ($0.obstacle, $0.isRemoved) }
         writes.withLock { $0.isPosted = false }
         if let obstacle {
             guard isRemoved else { return continueWrites(afterPause: true) { $0.hold(because: obstacle) } }
             for write in writes.withLock({ $0.queue.takeAll() }) { write.fail(obstacle) }
             return
         }
-        let inSessions = hasSessions(at: version)
+        let inSessions = Machine.sessions != .none
         let (ready, commands, registrationCount) = writes.withLock { schedule in
             let (ready, registrationCount) = schedule.queue.takeReady(inSessions: inSessions, now: loop.now)
             return (ready, ready.map { $0.command }, registrationCount)
@@ -117,22 +113,6 @@ extension RaftNode {
             attempt(Array(ready[start..<end]), Array(commands[start..<end]))
             start = end
         }
-    }
-
-    /// Whether every member remembers the replies of this state machine.
-    private func hasSessions(at version: ClusterVersion) -> Bool {
-        guard Machine.sessions != .none else { return false }
-        if applier.wouldLoseSessions {
-            if !writes.withLock({ exchange(&$0.hasWarnedOfSessions, with: true) }) {
-                logger.warning(
-                    "\(Machine.self) implements lastApplied but not `sessions`, so writes have no session, and a lost leader can leave their outcome unknown. With files of its own, return .kept from `sessions` and store them, or return .none. In memory, remove lastApplied"
-                )
-            }
-            return false
-        }
-        guard let demand = settings.environment.plainOutputs, version < .plainOutputs else { return true }
-        demand.note()
-        return false
     }
 
     private func register() {
@@ -196,7 +176,7 @@ extension RaftNode {
 
     private func isTemporary(_ error: RaftError) -> Bool {
         guard error.code == .unsupportedByMembers else { return RetryPolicy.isTemporary(forWrite: error) }
-        // A node that has not caught up may not know the cluster's version, and a new cluster has yet to record it.
+        // A node that has not caught up may not know the cluster's version, and a leader may be about to raise it.
         let now = loop.now
         let since = writes.withLock { schedule in
             schedule.versionRefusedAt = schedule.versionRefusedAt ?? now

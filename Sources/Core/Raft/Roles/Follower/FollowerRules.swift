@@ -118,7 +118,7 @@ struct FollowerRules: RoleRules {
 
     func report(into status: inout NodeStatus, withPeers: Bool, _ state: borrowing NodeState) {
         status.endLeadership()
-        // The first report must not wait: a member without one counts as an earlier release, whose links are trusted.
+        // The first report must not wait, because nothing is known of its links until then.
         guard withPeers || status.links == nil else { return }
         status.links = state.linkWatch.links
         status.missingLinks = state.linkWatch.missingLinks(in: state.currentTerm)

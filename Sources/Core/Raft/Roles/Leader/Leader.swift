@@ -56,10 +56,6 @@ extension LeaderRules {
         case .transfer(let target, let call):
             beginTransfer(to: target, call, state, &effects)
         case .changeMembership(let order):
-            // A sole member may have written what needs the next version.
-            if progress.isEmpty, state.settings.environment.dataForm?.isNeeded == true {
-                adaptToPlaces(&state, &effects)
-            }
             changeMembership(order, &state, &effects)
         case .triggerSnapshot(let call):
             Snapshotting.trigger(call, &state, &effects)
@@ -165,8 +161,9 @@ extension LeaderRules {
 
     /// Acts once on everything that the messages of this step made possible.
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
+        if !hasOpened { openIfReady(&state, &effects) }
         if rest != nil { delayHeartbeat(state) }
-        if !gathered.isEmpty { appendGathered(&state, &effects) }
+        if hasOpened, !gathered.isEmpty { appendGathered(&state, &effects) }
         guard let configuration = state.membership.current else { return }
         reviewStandIns(configuration, state)
         if let index = Commitment.index(configuration, progress: progress, state) {

@@ -32,6 +32,8 @@ struct LeaderRules: RoleRules {
     /// The index of the entry that begins this term. Until it is committed, this leader cannot know which older
     /// entries are committed (Raft §8).
     private(set) var openingIndex: LogIndex = 0
+    /// Whether that entry is in the log. No other is appended before it, so proposals wait.
+    var hasOpened = false
     var nextHeartbeat: Instant = .zero
     /// When to send entries that wait for others; see ``Progress/pause(beforeSending:now:)``.
     var nextAppend: Instant?
@@ -59,11 +61,7 @@ struct LeaderRules: RoleRules {
         leadership.term = state.currentTerm
         leadership.appliedAtElection = state.lastApplied
         for digest in state.digests.list { compare(digest, of: state.me, &effects) }
-        if let configuration = openingConfiguration(state) {
-            enter(configuration, &state, &effects)
-        } else {
-            appendBlank(&state, &effects)
-        }
+        openIfReady(&state, &effects)
         effects.add(.setStreams(to: peers))
         nextHeartbeat = state.now + state.timing.heartbeatInterval
         nextSessionSweep = state.now + state.settings.sessionTimeout / 4

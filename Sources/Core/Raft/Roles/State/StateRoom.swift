@@ -43,9 +43,6 @@ struct StateRoom {
 extension NodeState {
     var stateBudget: StateBudget? { room.budget ?? settings.environment.stateBudget }
 
-    /// Whether a member may run 0.5.0. As a leader, that avoids a trapped successor only if it also reports a full disk.
-    var reportsTrapsAsFull: Bool { membership.current?.policy.version ?? .first < .reportedTraps }
-
     /// Whether the leader should send no entries for now. They cannot be purged before they are applied, so they could take
     /// the room that applying them needs.
     var isBacklogged: Bool {

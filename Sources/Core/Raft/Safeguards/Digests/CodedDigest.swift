@@ -22,7 +22,7 @@ package struct CodedDigest: Sendable {
     }
 
     /// Count it up with each change of how values are hashed, so that releases do not compare their digests.
-    static let format: UInt64 = 1
+    static let format: UInt64 = 2
 
     private let root: Part
     package var value: UInt64 { root.digest }
@@ -51,14 +51,6 @@ package struct CodedDigest: Sendable {
             for inner in part.parts { descend(inner, path + inner.name) }
         }
         descend(root, "")
-    }
-
-    /// Returns a digest that also ignores the order of a set that gets its encoder from an enum, or through several wrappers.
-    /// That of a state does not, because it is compared with those of earlier releases.
-    package static func value(ofMessage message: some Encodable) throws -> UInt64 {
-        let walk = DigestWalk(keepsParts: false) { _ in true }
-        walk.expectsNestedWrappers = true
-        return try walk.part(of: message, depth: 0).digest
     }
 
     /// The path of the first field that differs, such as `.orders[3].id`, and its two values. Nil if there is none.

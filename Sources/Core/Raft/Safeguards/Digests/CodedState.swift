@@ -35,9 +35,8 @@ package struct CodedState: @unchecked Sendable {
         orderSignature &+= TypeShape.of(type).orderSignature
     }
 
-    /// Lets different releases of an application compare their digests, once no member computes them as 0.5.0 does.
-    package mutating func spanReleases(at clusterVersion: ClusterVersion) {
-        guard clusterVersion >= .digestsAcrossReleases else { return }
+    /// Lets different releases of an application compare their digests.
+    package mutating func spanReleases() {
         spansReleases = true
         guard let actors else { return }
         value = actors
@@ -60,8 +59,4 @@ package struct CodedState: @unchecked Sendable {
         let version = CodedDigest.format << 32 | UInt64(applicationVersion)
         return max(1, UInt32(truncatingIfNeeded: StableHash.mix(version, signature)))
     }
-}
-
-extension ClusterVersion {
-    static var digestsAcrossReleases: ClusterVersion { ClusterVersion(rawValue: 5) }
 }

@@ -26,8 +26,8 @@ final class DigestEncoder: Encoder {
         self.walk = walk
         self.shape = shape
         self.depth = depth
-        let mayBeWrapper = walk.expectsNestedWrappers && shape.mayWrapUnordered
-        self.ignoresOrder = ignoresOrder || mayBeWrapper || shape.isUnordered || shape.orderedProperties != nil
+        self.ignoresOrder =
+            ignoresOrder || shape.mayWrapUnordered || shape.isUnordered || shape.orderedProperties != nil
     }
 
     /// The keys that a value encodes, without a look at what is below them. Nil if it has no keys.

@@ -7,8 +7,6 @@ final class DigestWalk {
     static var null: Part { Part(digest: 0, text: "nil") }
 
     let keepsParts: Bool
-    /// See ``CodedDigest/value(ofMessage:)``.
-    var expectsNestedWrappers = false
     private let allows: (Int) -> Bool
     private(set) var cost = 0
     private(set) var isRefused = false

@@ -7,7 +7,7 @@ package struct ReplayMark: Equatable, Sendable {
     package var build: String
     package var state: StateFingerprint
     /// The program has applied all entries after this one itself. Earlier ones may have been applied by a build that treats them
-    /// differently, or on another member. Nil before 0.6.0.
+    /// differently, or on another member.
     package var origin: LogIndex?
 
     package init(entry: LogID, version: UInt32, build: String = "", state: StateFingerprint) {

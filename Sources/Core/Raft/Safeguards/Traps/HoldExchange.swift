@@ -50,9 +50,7 @@ package final class HoldExchange: Sendable {
         return HoldReport(
             generation: cluster.generation, release: release(in: cluster),
             held: traps.filter(\.state.isPassedOn).map(\.number),
-            // 0.6.0 takes no divergences, so they must not displace holds.
-            news: (news.filter { $0.state == .diverged } + news.filter { $0.state != .diverged }).suffix(
-                Self.maximumNewsCount)
+            news: news.suffix(Self.maximumNewsCount)
         ).encoded
     }
 

@@ -289,7 +289,7 @@ package final class ReplicaTraps: @unchecked Sendable {
         ledger.change { traps in
             guard let at = traps.firstIndex(where: { $0.number == number && $0.subject.isHang }) else { return }
             let subject = traps[at].subject
-            // 0.6.0 shares such holds, so one that is only forgotten would come back.
+            // An earlier release may have shared it, and one that is only forgotten would come back.
             if traps[at].state == .local { traps.remove(at: at) } else { traps[at].state = .released }
             traps.removeAll { $0.state == .suspected && $0.subject.isHang && $0.subject.isSame(subject) }
         }
@@ -330,10 +330,7 @@ package final class ReplicaTraps: @unchecked Sendable {
             node.loop.post(Block { [self] in keep(note) })
             return done(true)
         }
-        let call = PendingBarrier { result in
-            // A leader of 0.4.0 cannot read it, and logs each attempt.
-            if case .failure(let error) = result { done(error.code == .corrupt) } else { done(true) }
-        }
+        let call = PendingBarrier { done($0.failure == nil) }
         let forward = ForwardCall(nil, deadline: nil) { _, _ in call.succeed(0) }
         if node.offer(.client(.propose(Proposal(kind: .blank, payload: note.encoded, call: call, forward: forward))))
             != .accepted

@@ -14,7 +14,7 @@ package struct Trap: Hashable, Sendable {
         case unfinished
     }
 
-    /// Where it is held. 0.5.0 takes everything above 0 for `released`.
+    /// Where it is held.
     package enum State: UInt8, Sendable {
         /// Only by this process, and only with the build that has trapped, so that another build tries it at once. That is for
         /// what keeps a replica from working, for hangs, and for the records of 0.5.0.
@@ -29,9 +29,9 @@ package struct Trap: Hashable, Sendable {
         case sharedBeforeVersion
         /// No longer, unless the build that has trapped comes back.
         case superseded
-        /// No hold, but the open report of a divergence. 0.6.0 takes it for `released`.
+        /// No hold, but the open report of a divergence.
         case diverged
-        /// An operator has cleared that report. `released` cannot say so, because 0.6.0 passes it on after a rollback.
+        /// An operator has cleared that report.
         case cleared
 
         var isPassedOn: Bool { isShared || self == .diverged }

@@ -112,8 +112,6 @@ package final class TrapLedger: Sendable {
     }
 
     /// Holds a name for an operator, until ``release(_:)``.
-    ///
-    /// Each build records it anew, because members before 0.8.0 end a hold whose build runs nowhere.
     package func hold(_ activity: TrapSubject.Activity, named name: String) -> Trap {
         let subject = TrapSubject(activity, name: name, because: "an operator has asked for that")
         let trap = Trap(number: drawNumber(), cluster: "", build: build, subject: subject, state: .shared)

@@ -1,4 +1,4 @@
-/// What members tell each other about traps. It is the payload of a blank entry, which earlier releases do not read.
+/// What members tell each other about traps. It is the payload of a blank entry.
 package enum TrapNote: Hashable, Sendable {
     /// A member's promise: it has trapped at the entry, has never applied it, and will not unless it withdraws this.
     package struct Testimony: Hashable, Sendable {
@@ -79,11 +79,4 @@ package enum TrapNote: Hashable, Sendable {
         case .hold(_, _, let subject): "on a member, \(subject.report)"
         }
     }
-}
-
-extension ClusterVersion {
-    /// From here on, holds also apply to timers that are due, and to entries that are in the log already.
-    package static let heldNames = ClusterVersion(rawValue: 5)
-    /// From here on, every leader reads ``HeartbeatReply/isTrapped``.
-    static let reportedTraps = ClusterVersion(rawValue: 5)
 }

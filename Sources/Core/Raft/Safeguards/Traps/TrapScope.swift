@@ -158,7 +158,7 @@ package final class TrapScope: Sendable {
 }
 
 extension Trap {
-    /// In the text of each ``refusal``. Clients of 0.5.0 search for it, so it must never change.
+    /// In the text of each ``refusal``.
     package static let remedy = "The hold ends with another build of the program, or with `raft held retry"
 
     /// Clients repeat the call only during a hang, which may still end.

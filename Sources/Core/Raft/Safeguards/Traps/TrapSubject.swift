@@ -111,7 +111,7 @@ extension [UInt8] {
 
     mutating func put(_ subject: TrapSubject) {
         self += [subject.activity.rawValue, subject.failure.rawValue]
-        // 0.5.0 must read this, and knows three texts. An id has no space.
+        // The stored form has three texts. An id has no space.
         let key = subject.item == subject.key ? subject.key : "\(subject.item) \(subject.key)"
         for text in [key, subject.family, subject.text] { put(text) }
     }

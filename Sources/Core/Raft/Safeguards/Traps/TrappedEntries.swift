@@ -262,8 +262,7 @@ struct TrappedEntries {
     private static func heldEntries<Context: ApplierContext>(in batch: EntryBatch, in applier: isolated Context)
         -> [LogID]
     {
-        guard let ledger = applier.traps?.ledger, let members = applier.members, members.policy.version >= .heldNames
-        else { return [] }
+        guard let ledger = applier.traps?.ledger else { return [] }
         let held = ledger.held.filter { $0.subject.activity == .command && !$0.subject.isHang }
         let names = Set(HoldRules.names(among: held).map(\.subject.family))
         guard !names.isEmpty else { return [] }

@@ -36,7 +36,7 @@ struct IncomingSnapshot: Sendable {
             receipt?.offset += length
             return .write(begins: request.offset == 0)
         }
-        let isRelayed = request.carrier != nil
+        let isRelayed = request.relay != nil
         if let current = receipt,
             (request.term, request.manifest.last.index) < (current.term, current.manifest.last.index),
             isRelayed || !current.isRelayed || request.term < current.term

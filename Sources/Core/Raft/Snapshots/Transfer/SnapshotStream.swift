@@ -269,7 +269,7 @@ actor SnapshotStream {
             var request = SnapshotRequest(
                 term: order.term, leader: order.leader, stream: order.stream, manifest: manifest, offset: offset,
                 checksum: checksum, bytes: bytes)
-            request.carrier = order.carrier
+            request.relay = order.relay
             request.isLongWay = order.isLongWay
             link?.send(.snapshot(request))
             if next == acknowledged { lastContact = loop.now }

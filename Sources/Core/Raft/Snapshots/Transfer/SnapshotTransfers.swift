@@ -77,7 +77,7 @@ actor SnapshotTransfers {
                 let request = piece.request
                 let result = SnapshotPieceResult(
                     manifest: request.manifest, outcome: receipt.write(request, begins: piece.begins, to: store),
-                    stream: request.stream, path: piece.path, isRelayed: request.carrier != nil)
+                    stream: request.stream, path: piece.path, isRelayed: request.relay != nil)
                 mailbox.post(.local(.snapshotPiece(result)))
             })
     }

@@ -7,8 +7,6 @@ final class PendingSessionCall: PendingValue<SessionID>, @unchecked Sendable {
 struct PublishedSessions: Sendable {
     let counts = Locked(SessionCounts())
     let owners = Locked<[SessionID: String]>([:])
-    /// Whether the state machine has files of its own, and says nothing about sessions. Known once it is open.
-    let wouldBeLost = Locked(false)
 }
 
 /// The client sessions of a replica. They stand between the log and the state machine, so every state machine has them.
@@ -33,11 +31,6 @@ final class AppliedSessions<Machine: StateMachine> {
     // These are kept between runs to save allocations.
     private var encoded: [UInt8] = []
     private var buffer = ReplyBuffer()
-    private var permission: DataForm.Permission?
-    private var versionOfPermission: ClusterVersion?
-
-    /// Whether a state machine with files of its own has started without the sessions that it had.
-    private var hasLostSessions = false
 
     /// It does not depend on the outputs: a member that cannot encode them must still apply the same commands.
     private let hasSessions = Machine.sessions != .none
@@ -47,7 +40,6 @@ final class AppliedSessions<Machine: StateMachine> {
     private let failedCommand: FailedCommand
     private let nodeID: NodeID
     private let isWitness: Bool
-    private let dataForm: DataForm?
     private let hooks: (any SimulationHooks)?
 
     init(_ settings: Configuration, published: PublishedSessions, failedCommand: FailedCommand) {
@@ -57,27 +49,23 @@ final class AppliedSessions<Machine: StateMachine> {
         budget = SharedReplyBudget(settings)
         nodeID = settings.id
         isWitness = settings.environment.isWitness
-        dataForm = settings.environment.dataForm
         hooks = settings.environment.hooks
     }
 
     // MARK: Opening
 
-    /// Publishes whether a restart would lose the sessions. Called at each start, even if the state is empty.
-    func examine(_ machine: inout Machine) {
-        let wouldBeLost = Machine.sessions == .rebuilt && !DefaultLastApplied.isUsed(by: &machine)
-        published.wouldBeLost.withLock { $0 = wouldBeLost }
+    /// Refuses a state machine whose sessions a restart would lose. It does so at the first start, while the state is empty.
+    func check(_ machine: inout Machine) throws(RaftError) {
+        guard Machine.sessions == .rebuilt, !DefaultLastApplied.isUsed(by: &machine) else { return }
+        throw RaftError(
+            .stateMachine,
+            "\(Machine.self) implements lastApplied, so it has files of its own, but it does not say whether client sessions are in them. Return .kept from `sessions` and store them, so that each write is applied once. Return .none only if the cluster has never used a session. If the state is in memory, remove lastApplied"
+        )
     }
 
     /// Loads the sessions that a state machine has in its own files.
     func load(from machine: inout Machine) throws(RaftError) {
-        guard hasSessions else { return }
-        guard Machine.sessions == .kept else {
-            hasLostSessions = machine.lastApplied != nil
-            // With other outputs, programs of earlier releases have no sessions and need not say so.
-            if hasLostSessions, Machine.Output.self is any ReplicatedOutput.Type { throw Self.lostSessions }
-            return
-        }
+        guard Machine.sessions == .kept else { return }
         do {
             table = try SessionTable(try machine.keptSessions())
         } catch {
@@ -87,18 +75,10 @@ final class AppliedSessions<Machine: StateMachine> {
         publish()
     }
 
-    private static var lostSessions: RaftError {
-        RaftError(
-            .stateMachine,
-            "\(Machine.self) has files of its own but does not store client sessions in them; return .kept from `sessions`, store them, and delete those files so that they are rebuilt. Return .none only if the cluster has never used a session"
-        )
-    }
-
     /// Takes over the sessions of a snapshot that the state machine has restored.
     func restore(_ restored: SessionTable, through last: LogIndex, isStart: Bool) {
         // Until the configuration says that this node is a witness, it may get a snapshot with state.
         table = isWitness && !hasSessions ? SessionTable() : restored
-        hasLostSessions = false
         table.keepsChanges = Machine.sessions == .kept
         origin = Origin(index: last, isStart: isStart)
         publish()
@@ -114,7 +94,6 @@ final class AppliedSessions<Machine: StateMachine> {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         table.keepsChanges = Machine.sessions == .kept
         var run = try SessionRun(entries, &table, isSupported: hasSessions)
-        if hasLostSessions, !run.steps.isEmpty { throw Self.lostSessions }
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
@@ -124,31 +103,21 @@ final class AppliedSessions<Machine: StateMachine> {
         var changes: [SessionRecord]?
         try machine.apply(batch, into: &outputs) { outputs in
             if changes == nil {
-                record(outputs, of: &run, in: clusterVersion)
+                record(outputs, of: &run)
                 changes = table.takeChanges()
             }
             return changes ?? []
         }
         if changes == nil {
-            record(outputs, of: &run, in: clusterVersion)
+            record(outputs, of: &run)
             _ = table.takeChanges()
         }
         observe(run)
         return run
     }
 
-    /// Runs code that encodes outputs, in the form that every member can read in this version.
-    private func inForm(of version: ClusterVersion, _ body: () -> Void) {
-        guard let dataForm else { return body() }
-        if versionOfPermission != version {
-            permission = dataForm.permission { version }
-            versionOfPermission = version
-        }
-        DataForm.$allowsBytes.withValue(permission, operation: body)
-    }
-
     /// Stores the replies in the table, and in the run if that has room for them.
-    private func record(_ outputs: [Machine.Output], of run: inout SessionRun, in version: ClusterVersion) {
+    private func record(_ outputs: [Machine.Output], of run: inout SessionRun) {
         guard hasSessions else { return }
         let append = codec?.append ?? { _, _ in }
         defer { failedCommand.mark(.zero) }
@@ -156,17 +125,15 @@ final class AppliedSessions<Machine: StateMachine> {
         // Local, because each access to a property is checked at run time.
         var encoded = exchange(&self.encoded, with: [])
         var buffer = exchange(&self.buffer, with: ReplyBuffer())
-        inForm(of: version) {
-            for step in run.steps {
-                guard let request = step.request, case .applied(let place) = step.outcome, place < outputCount else {
-                    continue
-                }
-                failedCommand.mark(step.id)
-                encoded.removeAll(keepingCapacity: true)
-                append(outputs[place], &encoded)
-                if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
-                buffer.append(encoded, to: request, output: place)
+        for step in run.steps {
+            guard let request = step.request, case .applied(let place) = step.outcome, place < outputCount else {
+                continue
             }
+            failedCommand.mark(step.id)
+            encoded.removeAll(keepingCapacity: true)
+            append(outputs[place], &encoded)
+            if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
+            buffer.append(encoded, to: request, output: place)
         }
         store(&buffer, &run.replies)
         self.buffer = buffer

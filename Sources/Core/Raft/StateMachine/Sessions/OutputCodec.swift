@@ -1,5 +1,3 @@
-internal import Synchronization
-
 /// Encodes and decodes the outputs of a state machine.
 package struct OutputCodec<Output>: @unchecked Sendable {
     // @unchecked: the closures capture nothing but types.
@@ -19,7 +17,7 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         return bytes
     }
 
-    /// Nil unless the outputs conform to ``ReplicatedOutput``. Every release can store and send those.
+    /// Nil unless the outputs conform to ``ReplicatedOutput``.
     package static var declared: OutputCodec? {
         guard let type = Output.self as? any ReplicatedOutput.Type else { return nil }
         return make(type)
@@ -45,13 +43,4 @@ package enum CodableOutputs {}
 package protocol CodableOutputCoding {
     /// Nil unless the type is `Codable`, or a `Result` of such types.
     static func codec<Output>(for type: Output.Type) -> OutputCodec<Output>?
-}
-
-/// Whether a command with a plain output has needed a session. Earlier releases refuse those sessions, so the leader
-/// then raises the cluster to ``ClusterVersion/plainOutputs``. Until then a cluster can go back to an earlier release.
-final class PlainOutputDemand: Sendable {
-    private let wasNoted = Atomic(false)
-
-    var exists: Bool { wasNoted.load(ordering: .relaxed) }
-    func note() { wasNoted.store(true, ordering: .relaxed) }
 }

@@ -11,7 +11,7 @@ struct SessionLimits: Hashable, Sendable {
     var owner: SessionOwner?
 }
 
-/// The user to whom a session belongs. Release 0.3.0 cannot read such a session.
+/// The user to whom a session belongs.
 package struct SessionOwner: Hashable, Sendable {
     /// ASCII, so that all nodes compare names alike.
     let name: String

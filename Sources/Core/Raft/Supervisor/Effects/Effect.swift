@@ -105,7 +105,7 @@ struct OutgoingSnapshot: Sendable, Equatable {
     var stream: StreamID
     var manifest: SnapshotManifest
     /// This node, if it sends the snapshot for its leader.
-    var carrier: NodeID?
+    var relay: NodeID?
     var isLongWay = false
 }
 

@@ -51,7 +51,7 @@ struct SeenGenerations {
     /// The endpoint cannot be reached, or was refused.
     mutating func failed(at endpoint: String) { if listed.contains(endpoint) { tried.insert(endpoint) } }
 
-    /// - Parameter generation: nil for a release before 0.5.0, which marks no drill.
+    /// - Parameter generation: nil if the node names none.
     mutating func accepted(_ generation: ClusterGeneration?, at endpoint: String) {
         failed(at: endpoint)
         met[endpoint] = generation?.id == 0 ? nil : generation

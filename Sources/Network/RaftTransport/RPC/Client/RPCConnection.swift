@@ -111,26 +111,6 @@ public final class RPCConnection: Sendable {
         begin(call, outbox)
     }
 
-    /// Calls another member, in the version of the wire that it speaks.
-    package func callMember(
-        _ method: Method, _ request: [UInt8], timeout: Duration,
-        completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
-    ) {
-        guard outbox.wireVersion == .first, let form = ReleasedWire.form(of: method) else {
-            return call(method, request, timeout: timeout, completion: completion)
-        }
-        call(form.method ?? method, form.request.toReleased(request), timeout: timeout) {
-            completion(form.translate($0, \.fromReleased))
-        }
-    }
-
-    package func callMember(_ method: Method, _ request: [UInt8], timeout: Duration) async -> Result<[UInt8], RPCStatus>
-    {
-        await withCheckedContinuation { caller in
-            callMember(method, request, timeout: timeout) { caller.resume(returning: $0) }
-        }
-    }
-
     /// Runs `work` on the connection's event loop, after what that is doing now.
     ///
     /// If it is reading answers, the calls of `work` share one write with those of their completions. A second write would

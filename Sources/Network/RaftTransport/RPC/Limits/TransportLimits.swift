@@ -39,8 +39,6 @@ public struct TransportLimits: Sendable {
     public var maximumMemoryBytes = 512 << 20 { didSet { hasOwnMemoryLimit = true } }
     /// Whether ``maximumMemoryBytes`` was set.
     package private(set) var hasOwnMemoryLimit = false
-    /// A test lowers it to play an older release.
-    package var wireVersion = WireVersion.newest
     /// Another name for ``maximumMemoryBytes``.
     public var maximumQueuedBytesInAll: Int {
         get { maximumMemoryBytes }

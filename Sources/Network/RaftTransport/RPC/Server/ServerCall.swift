@@ -152,8 +152,6 @@ public final class ServerCall: Sendable {
         deadline = batch.deadline
     }
 
-    var wireVersion: WireVersion { outbox.wireVersion }
-
     deinit { releaseSlot() }
 
     private func releaseSlot() {

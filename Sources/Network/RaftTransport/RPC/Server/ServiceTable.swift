@@ -60,7 +60,7 @@ public struct ServiceTable: Sendable {
         precondition(
             entries[method.id] == nil,
             "methods \(method.name) and \(entries[method.id]?.method.name ?? "") both have id \(method.id)")
-        entries[method.id] = Entry(method: method, service: ReleasedWire.translating(service, of: method))
+        entries[method.id] = Entry(method: method, service: service)
     }
 
     /// The same methods, all of which refuse every call: for a node that cannot serve them.

@@ -44,7 +44,7 @@ extension SafetyChecker {
         switch request {
         case .zone(let id, let zone?), .add(let id, _, _, let zone?, _): namedZones[id, default: []].insert(zone)
         case .durableZones(let count): fewestCopies = min(fewestCopies, count)
-        case .membership, .zone, .add, .preferredZone, .version, .standby: break
+        case .membership, .zone, .add, .preferredZone, .version, .programVersion, .standby: break
         }
     }
 

@@ -113,8 +113,8 @@ extension PeerRequest {
     /// its own snapshot for the leader.
     fileprivate var isRelayed: Bool {
         switch self {
-        case .append(let request): request.carrier != nil
-        case .snapshot(let request): request.carrier != nil
+        case .append(let request): request.relay != nil
+        case .snapshot(let request): request.relay != nil
         case .vote, .heartbeat, .timeoutNow, .readIndex, .forward: false
         }
     }

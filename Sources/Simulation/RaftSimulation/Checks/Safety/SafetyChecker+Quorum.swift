@@ -127,7 +127,8 @@ extension ConfigurationRequest {
         case .zone(let id, let zone): configuration.member(id).map { $0.zone == zone } ?? false
         case .preferredZone(let zone): configuration.policy.preferredZone == zone
         case .durableZones(let count): configuration.policy.durableZones == count
-        case .version(let version, _): configuration.policy.version >= version
+        case .version(let version): configuration.policy.version >= version
+        case .programVersion(let version): configuration.policy.applicationVersion >= version
         case .standby(.mark(let id, let isOn)): configuration.member(id)?.isStandby == isOn
         case .standby(.delay(let delay)): configuration.policy.standbyDelay == delay
         case .standby(.pause(let isOn)): configuration.policy.areStandbysPaused == isOn

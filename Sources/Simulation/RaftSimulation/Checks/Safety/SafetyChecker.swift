@@ -214,7 +214,8 @@ package final class SafetyChecker: @unchecked Sendable {
             if !isWitness { guest?.appended(entry) }
             if entry.kind == .configuration { note(entry, on: node) }
             // I4: the first entry of a leader's own term follows the log with which it was elected.
-            if entry.kind == .blank, let leader = leaders[entry.id.term], leader.node == node {
+            let isFirstOfTerm = mirror.entries.dropLast().last?.0 != entry.id.term
+            if isFirstOfTerm, let leader = leaders[entry.id.term], leader.node == node {
                 checkCompleteness(of: node, committedCount: leader.committedCount)
             }
         }
@@ -222,8 +223,8 @@ package final class SafetyChecker: @unchecked Sendable {
 
     /// Invariant I12: A configuration is appended only after its predecessor and an entry of the leader's term are
     /// committed; the two share a voter set, because a majority of that set decides in both. Exceptions: a leader may
-    /// take back its own uncommitted change, and may require copies in fewer zones at any time, because that changes no
-    /// vote. A change that names the expected configuration (`--if-entry`) is made only if the members are still those.
+    /// take back its own uncommitted change, may require copies in fewer zones at any time, and may raise the versions with
+    /// its first entry, because neither changes a vote. A change that names the expected configuration (`--if-entry`) is made only if the members are still those.
     private func note(_ entry: Entry, on node: NodeID) {
         let previous = mirrors[node]!.configurations.last
         if let old = previous.flatMap({ configurations[$0] })?.voterSets,
@@ -239,13 +240,15 @@ package final class SafetyChecker: @unchecked Sendable {
             let isRelaxed =
                 new == configurations[previous]?.voterSets
                 && (next?.policy.durableZones ?? .max) < (configurations[previous]?.policy.durableZones ?? 0)
+            let opensTerm = mirrors[node]!.entries.dropLast().last?.0 != entry.id.term
+            let keepsVotes = isRelaxed || (opensTerm && new == configurations[previous]?.voterSets)
             let isTakenBack =
                 previous.term == entry.id.term && configurations[previous]?.isJoint == true
                 && new == configurations[previous].map { [$0.voterSets[0]] }
-            if !isTakenBack, !isRelaxed, position >= committed.count || committed[position].id != previous {
+            if !isTakenBack, !keepsVotes, position >= committed.count || committed[position].id != previous {
                 fail("I12", "leader \(node) appended configuration \(entry.id) before \(previous) was committed")
             }
-            if !isRelaxed, (committed.last?.id.term ?? 0) < entry.id.term {
+            if !keepsVotes, (committed.last?.id.term ?? 0) < entry.id.term {
                 fail("I12", "leader \(node) appended configuration \(entry.id) before committing in its term")
             }
         }

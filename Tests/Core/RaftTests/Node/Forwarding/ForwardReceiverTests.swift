@@ -45,7 +45,7 @@ struct ForwardReceiverTests {
                     sender: sender, id: 5, kind: kind, onlyInTerm: 4, timeout: timeout,
                     caller: ForwardedCaller(identity: identity, method: "put"),
                     payload: payload ?? Self.add(7)),
-                from: standing, reply: way, admitting: { _ in })
+                from: standing, reply: way)
         }
 
         static func add(_ amount: Int64) -> [UInt8] {

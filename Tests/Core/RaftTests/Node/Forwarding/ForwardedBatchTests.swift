@@ -70,7 +70,7 @@ struct ForwardedBatchTests {
                 ends.append(request.payload.count)
             }
             request.ends = ends
-            receiver.receive(request, from: .voter, reply: self) { _ in }
+            receiver.receive(request, from: .voter, reply: self)
             var messages: [Message] = []
             mailbox.takeAll(into: &messages)
             return messages.compactMap { if case .client(.propose(let proposal)) = $0 { proposal } else { nil } }

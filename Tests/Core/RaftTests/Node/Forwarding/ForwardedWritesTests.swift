@@ -8,7 +8,7 @@ extension ForwardedWrites {
     fileprivate func checkedProposal(
         _ request: ForwardRequest, _ done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void
     ) throws(RaftError) -> Proposal {
-        try check(request, at: 0, from: .voter) { _ in }
+        try check(request, at: 0, from: .voter)
         return try proposal(request) { done($0.result) }
     }
 }

@@ -68,17 +68,21 @@ struct ForwardingTests {
     func passesOn() async throws {
         let cluster = try await ForwardingCluster()
         let first = try await served(cluster) {
-            try await $0.propose(.init(4), forwarding: .toLeader(for: app), within: .seconds(30))
+            try await $0.propose(
+                .init(4), options: ProposalOptions(timeout: .seconds(30), forwarding: .toLeader(for: app)))
         }
         #expect(first == 4)
-        #expect(try await served(cluster) { try await $0.propose(.init(3), forwarding: .toLeader()) } == 7)
+        #expect(
+            try await served(cluster) {
+                try await $0.propose(.init(3), options: ProposalOptions(forwarding: .toLeader()))
+            } == 7)
         let seen = cluster.seen.withLock { $0 }
         #expect(seen.contains { $0.caller == app } && seen.contains { $0.caller == nil })
         let leader = try await cluster.roles().leader
         #expect(try await leader.read { $0.history } == [4, 3])
         // The leader itself handles it like any other write.
         let count = cluster.seen.withLock { $0.count }
-        #expect(try await leader.propose(.init(1), forwarding: .toLeader(for: app)) == 8)
+        #expect(try await leader.propose(.init(1), options: ProposalOptions(forwarding: .toLeader(for: app))) == 8)
         #expect(cluster.seen.withLock { $0.count } == count)
         await cluster.stop()
     }
@@ -87,7 +91,9 @@ struct ForwardingTests {
     func never() async throws {
         let cluster = try await ForwardingCluster()
         let (_, follower) = try await cluster.roles()
-        let error = await #expect(throws: RaftError.self) { try await follower.propose(.init(1), forwarding: .never) }
+        let error = await #expect(throws: RaftError.self) {
+            try await follower.propose(.init(1), options: ProposalOptions(forwarding: .never))
+        }
         #expect(error?.code == .notLeader && error?.outcome == .nothingHappened)
         #expect(cluster.seen.withLock { $0.isEmpty })
         await cluster.stop()
@@ -100,7 +106,9 @@ struct ForwardingTests {
         let request = SessionRequest(session: session, sequence: 1, lowestUnanswered: 1)
         for _ in 0..<3 {
             let output = try await served(cluster) {
-                try await $0.propose(.init(5), in: request, forwarding: .toLeader(for: app), within: .seconds(30))
+                try await $0.propose(
+                    .init(5),
+                    options: ProposalOptions(timeout: .seconds(30), session: request, forwarding: .toLeader(for: app)))
             }
             #expect(output == 5)
         }
@@ -110,7 +118,8 @@ struct ForwardingTests {
         try await served(cluster) { try await $0.sessions.close(session, forwarding: .toLeader(for: app)) }
         let error = await #expect(throws: RaftError.self) {
             _ = try await served(cluster) {
-                try await $0.propose(.init(5), in: request, forwarding: .toLeader(for: app))
+                try await $0.propose(
+                    .init(5), options: ProposalOptions(session: request, forwarding: .toLeader(for: app)))
             }
         }
         #expect(error?.code == .sessionExpired)
@@ -125,7 +134,9 @@ struct ForwardingTests {
         for method in ["put", "put", "put", "delete"] {
             let caller = ForwardedCaller(identity: "stranger", method: method)
             let error = await #expect(throws: RaftError.self) {
-                _ = try await served(cluster) { try await $0.propose(.init(1), forwarding: .toLeader(for: caller)) }
+                _ = try await served(cluster) {
+                    try await $0.propose(.init(1), options: ProposalOptions(forwarding: .toLeader(for: caller)))
+                }
             }
             #expect(error?.code == .notAuthorized && error?.outcome == .nothingHappened)
             #expect(error?.message.contains("not known here") == true)
@@ -143,7 +154,7 @@ struct ForwardingTests {
         let term = leader.status.currentTerm
         let error = await #expect(throws: RaftError.self) {
             _ = try await served(cluster) {
-                try await $0.propose(.init(1), onlyInTerm: Term(0), forwarding: .toLeader())
+                try await $0.propose(.init(1), options: ProposalOptions(term: Term(0), forwarding: .toLeader()))
             }
         }
         #expect(error?.code == .leaderChanged, "it is term \(term)")

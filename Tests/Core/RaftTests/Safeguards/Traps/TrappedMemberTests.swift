@@ -18,12 +18,11 @@ struct TrappedMemberTests {
         desk.step(messages + [.tick])
     }
 
-    @Test(
-        "It claims a full disk only while its leader may run 0.5.0", arguments: [ClusterVersion.first, .reportedTraps])
-    func report(version: ClusterVersion) throws {
+    @Test("It reports the trap, and no full disk")
+    func report() throws {
         let members = try ClusterConfiguration(
             voterSets: [[1, 2]], members: [.init(id: 1, address: "a"), .init(id: 2, address: "b")],
-            policy: .init(version: version))
+            policy: .init(version: .lowest))
         let desk = Desk(FollowerRules(), me: 2, term: 1, log: [1], leader: 1, configuration: members)
         desk.begin()
         let beat = HeartbeatRequest(term: 1, leader: 1, stream: StreamID(9), round: 0, commit: 0, leaderCommit: 0)
@@ -33,19 +32,13 @@ struct TrappedMemberTests {
             return reply
         }
         #expect(replies.map(\.isTrapped) == [true])
-        #expect(replies.map(\.isFull) == [version == .first])
+        #expect(replies.map(\.isFull) == [false])
     }
 
     @Test("Trapped followers store entries, so their leader accepts commands")
     func commands() {
         let desk = Leaders.leader()
-        for peer: NodeID in [2, 3] {
-            let reply = beats(peer) {
-                $0.isTrapped = true
-                $0.isFull = true
-            }
-            desk.step([reply])
-        }
+        for peer: NodeID in [2, 3] { desk.step([beats(peer) { $0.isTrapped = true }]) }
         for text in ["a", "b"] { desk.step([.command(text)]) }
         #expect(desk.summary.last.index == 5)
     }

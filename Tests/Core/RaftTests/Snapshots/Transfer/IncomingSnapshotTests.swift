@@ -42,7 +42,7 @@ struct IncomingSnapshotTests {
     func givenUp() {
         func carried(_ request: SnapshotRequest) -> SnapshotRequest {
             var request = request
-            request.carrier = 3
+            request.relay = 3
             return request
         }
         var receiver = IncomingSnapshot()

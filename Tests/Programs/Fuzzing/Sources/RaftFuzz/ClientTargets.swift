@@ -105,7 +105,6 @@ enum ClientTargets {
             ErrorDetail(code: "notLeader", outcome: .nothingHappened, leader: LeaderHint(id: 3, address: "c:1"))),
         Kind(RegisterSessionResponse.self),
         Kind(SessionResponse.self),
-        Kind(ChangeMembershipResponse.self),
         Kind(TransferLeadershipResponse.self),
         Kind(ReloadCertificatesRequest.self),
         Kind(ReloadCertificatesResponse.self),
@@ -290,7 +289,6 @@ extension SnapshotSummary: ClientMessage {}
 extension ErrorDetail: ClientMessage {}
 extension RegisterSessionResponse: ClientMessage {}
 extension SessionResponse: ClientMessage {}
-extension ChangeMembershipResponse: ClientMessage {}
 extension TransferLeadershipResponse: ClientMessage {}
 extension ReloadCertificatesRequest: ClientMessage {}
 extension ReloadCertificatesResponse: ClientMessage {}

@@ -148,7 +148,8 @@ enum CoreTargets {
         case 5: node.membership.perform(.replaceVoters([1, 2, 4], keepingOthers: true)) { _ in }
         case 6: node.sessions.register(forwarding: .toLeader()) { _ in }
         case 7: node.pushSnapshot(to: NodeID(UInt64(bytes.next() % 3) + 1)) { _ in }
-        default: node.propose(Tally.Add(), forwarding: .toLeader(), within: .seconds(1)) { _ in }
+        default:
+            node.propose(Tally.Add(), options: ProposalOptions(timeout: .seconds(1), forwarding: .toLeader())) { _ in }
         }
     }
 

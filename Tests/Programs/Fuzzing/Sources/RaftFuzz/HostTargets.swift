@@ -21,10 +21,7 @@ enum HostTargets {
 
     private static let messages = Reader(
         try exampleMessages().map { [$0] } + [exampleMessages()],
-        decode: { input in
-            _ = try? HostCodec.decode(ReleasedWire.batch.fromReleased(input))
-            return try HostCodec.decode(input)
-        },
+        decode: { try HostCodec.decode($0) },
         encode: { HostCodec.encode($0) })
 
     private static func exampleMessages() throws -> [HostMessage] {
@@ -132,7 +129,7 @@ enum HostTargets {
                 directory: directory, maximumBytes: 32 << 10, loop: loop, disk: loop, preparation: nil)
             try log.open(.init(failed: { _ in }, crowded: { _ in }))
             defer { log.close() }
-            let memory = HostMemory(log, on: loop)
+            let memory = HostMemory(log)
             memory.load()
             _ = (memory.generation, memory.roll, memory.disk, memory.hosts.map { memory[host: $0] })
             _ = (memory.claimedNames.map { memory[claim: $0] }, memory.movingNames.map { memory[move: $0] })

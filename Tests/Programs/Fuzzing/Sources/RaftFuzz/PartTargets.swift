@@ -55,10 +55,12 @@ enum PartTargets {
         decode: { try accepted(TraceField.split($0)) }, encode: { TraceField.adding($0.span, to: $0.request) })
 
     /// The details of a refused hello, in both versions of the wire.
-    private static let superseded = Reader([ClusterGeneration(id: 5, attempt: 2, superseded: [5, 6]).encoded]) {
+    private static let superseded = Reader([
+        HelloRefusal.successor(ClusterGeneration(id: 5, attempt: 2, superseded: [5, 6])).encoded
+    ]) {
         input in
-        _ = HelloRefusal(decoding: input)
-        let read = try accepted(HelloRefusal(decoding: ReleasedWire.helloRefusal.fromReleased(input)))
+        _ = ClusterGeneration(decoding: input)
+        let read = try accepted(HelloRefusal(decoding: input))
         require(HelloRefusal(decoding: read.encoded) == read, "read as \(read)")
     }
 

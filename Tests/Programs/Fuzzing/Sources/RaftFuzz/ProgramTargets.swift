@@ -89,10 +89,12 @@ enum ProgramTargets {
         let (late, done) = (LeaderTime(sinceEpoch: .seconds(9)), EffectID(index: 1, number: 0))
         let timer = Group.Timer(kind: Shelf.kind, id: ActorID("a"), birth: 1, value: "x")
         let record = EffectRecord(after: 0, through: 1, effects: [.init(id: done, bytes: [0xF6])])
+        // The two kinds of `EffectNote`.
+        let settled = EffectID(index: LogIndex(2 << 62 | 2), number: 1)
+        let described = EffectID(index: LogIndex(3 << 62 | 3), number: 9)
         let contents: [Entry.Content] = [
             .command(try Group.Command(Shelf.Put(label: "x"), to: "a"), LeaderTime(nanoseconds: 5), caller: "c"),
-            .upkeep(late, done: [done, EffectNote.settled(1...2).id]),
-            .upkeep(late, done: [done, EffectNote.described(content: 3, kind: 4, isUnique: true).id]),
+            .upkeep(late, done: [done, settled]), .upkeep(late, done: [done, described]),
             .repair(late, .dropTimer(encoded: try CodedValue.state(timer))), .repair(late, .resumeTimer(encoded: nil)),
             .repair(late, .resetTime(from: 9, to: 2, movesTimers: true)), .repair(late, .skippedUpkeep(done: [])),
             .effects(late, record.parts(ofAtMost: 1000)[0]),
@@ -110,7 +112,7 @@ enum ProgramTargets {
     /// Has a key from before and one from after cluster version 5, and saves them, its timer and its effects in their own sections.
     private static func machineWithKeys() throws -> Machine {
         var machine = Machine(Group())
-        for version in [ClusterVersion.standbys, .loggedEffects] {
+        for version in [ClusterVersion.standbys, .newest] {
             machine.context.clusterVersion = version
             let command = try Group.Command(Shelf.Put(label: "x"), to: "a", key: "\(version)")
             let entry = Entry(.command(command, LeaderTime(nanoseconds: 5), caller: "c"), requiredVersion: 0)

@@ -28,7 +28,7 @@ extension LeaderRules {
             membershipWork.deferredChange = .init(order: order, deadline: order.timeout.map { state.now + $0 })
             return
         }
-        let request = completed(order.request, configuration, state).promotingByDefault(state.settings.promotesLearners)
+        let request = order.request.promotingByDefault(state.settings.promotesLearners)
         var obstacle: VoteObstacle?
         let outcome = MembershipChange.outcome(of: request, in: bound(configuration, state)) { learner in
             obstacle = self.obstacle(toVoteOf: learner, state)
@@ -58,8 +58,7 @@ extension LeaderRules {
             } else {
                 confirmUnchanged(waiting, learner: nil, state, &effects)
             }
-        case .next(let changed):
-            let next = changed.versionedForAddresses(after: configuration, state.settings)
+        case .next(let next):
             if !order.isForced, next.voterSets != configuration.voterSets, let refusal = lostQuorum(of: next, state) {
                 state.settings.reached(.changeRefusedForQuorum)
                 return effects.add(.fail([order.call], refusal))
@@ -70,7 +69,7 @@ extension LeaderRules {
             if let refusal = lostZones(from: configuration, to: next, isForced: order.isForced, state) {
                 return effects.add(.fail([order.call], refusal))
             }
-            if let refusal = refusalToRaise(configuration, to: next, for: request, state) {
+            if let refusal = refusalToRaise(configuration, to: next, state) {
                 return effects.add(.fail([order.call], refusal))
             }
             membershipWork.change = waiting
@@ -123,7 +122,7 @@ extension LeaderRules {
         }
         if membershipWork.stepDownDeadline != nil { return state.notLeader() }
         let needsNoCommit = order.request == .durableZones(1) || relaxed(for: order, state) != nil
-        guard state.commitIndex >= openingIndex || needsNoCommit else {
+        guard state.commitIndex >= openingIndex || (needsNoCommit && hasOpened) else {
             return RaftError(
                 .notCommittedInTerm,
                 "node \(state.me) leads term \(state.currentTerm) and has not committed an entry of it yet; try again soon"
@@ -177,9 +176,7 @@ extension LeaderRules {
         guard learner != state.me else { return nil }
         let contact = position(of: learner).map { progress[$0].contact }
         // A new leader may commit with its neighbours before the first answer of a distant learner can arrive.
-        let isAwaited =
-            contact?.hasAnswered == false && contact?.lastFailure == nil
-            && state.now - leadership.since < state.timing.electionTimeout.lowerBound
+        let isAwaited = contact.map { awaitsFirstAnswer($0, state) } ?? false
         guard let at = position(of: learner), progress[at].stream != nil else {
             let reason = contact?.lastFailure
             return lags(
@@ -206,6 +203,12 @@ extension LeaderRules {
                 isBrief: isBound || progress[at].facts.incarnation != nil)
         }
         return nil
+    }
+
+    /// Whether a peer has neither answered nor failed in this term, and may just be far away.
+    func awaitsFirstAnswer(_ contact: PeerContact, _ state: borrowing NodeState) -> Bool {
+        !contact.hasAnswered && contact.lastFailure == nil
+            && state.now - leadership.since < state.timing.electionTimeout.lowerBound
     }
 
     // MARK: After a commit

@@ -16,7 +16,7 @@ extension LeaderRules {
         _ id: NodeID, token: UInt64, _ state: inout NodeState, _ effects: inout Effects
     ) {
         guard let at = position(of: id), progress[at].stream == nil, progress[at].facts.question?.token != token,
-            transfer == nil, membershipWork.stepDownDeadline == nil
+            hasOpened, transfer == nil, membershipWork.stepDownDeadline == nil
         else { return }
         appendBlank(&state, &effects)
         progress[at].facts.question = (token, proof: state.log.last.index)

@@ -3,7 +3,7 @@
 /// A report is judged when it arrives, so the writes since then do not count against the peer.
 struct AppliedProgress: Sendable {
     private(set) var hasReported = false
-    /// Nil for a witness, which needs no state, and for a release before 0.8.0, which does not report it.
+    /// Nil for a witness, which needs no state.
     private(set) var lastApplied: LogIndex?
     /// The entry that the peer should have applied at its latest report.
     private var dueIndex: LogIndex = 0

@@ -32,8 +32,7 @@ extension Progress {
     /// The last entry whose commit a heartbeat can tell this peer.
     ///
     /// A distant peer is told of entries that are still on their way; see ``AnnouncedCommit``. The acknowledgement of a
-    /// near one is worth the wait, because it may waive the notice. Releases before 0.8.0, which do not report what they
-    /// have applied, commit only what they have acknowledged.
+    /// near one is worth the wait, because it may waive the notice. A witness applies nothing, and so can wait too.
     var lastForNotice: LogIndex {
         state == .replicate && applied.lastApplied != nil && contact.isLongWay ? nextIndex.previous : matchIndex
     }

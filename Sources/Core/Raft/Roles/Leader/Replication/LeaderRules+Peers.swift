@@ -68,7 +68,7 @@ extension LeaderRules {
             if !reply.reached.isEmpty { survey.note(reply.reached, by: from) }
             if hasMoved, let configuration = state.membership.current { noteZones(configuration, state) }
             progress[at].marks.note(mark: reply.mark)
-            progress[at].facts.isFull = reply.isFull && !(reply.isTrapped && state.reportsTrapsAsFull)
+            progress[at].facts.isFull = reply.isFull
             progress[at].facts.isTrapped = reply.isTrapped
             progress[at].facts.neededState = reply.neededState
             progress[at].facts.isBacklogged = reply.isBacklogged
@@ -155,7 +155,7 @@ extension LeaderRules {
                 progress[at].sent(last: request.last.index, bytes: bytes, now: state.now)
                 progress[at].notice.told(committedThrough: min(state.commitIndex, request.last.index))
                 if phase == .replicate, progress[at].relay.distantZone != 0 {
-                    request.passOn = relay(request, through: at, bytes: bytes, state)
+                    request.relayTargets = relay(request, through: at, bytes: bytes, state)
                 }
                 effects.add(.append(progress[at].peer, stream, OutgoingAppend(request: request)))
             } else {

@@ -192,7 +192,7 @@ struct Progress: Sendable {
     mutating func heartbeatAnswered(_ reply: HeartbeatReply, now: Instant) {
         contact.roundTrip.answered(round: reply.round, now: now)
         if facts.zone != reply.zone { facts.zone = reply.zone }
-        relay.isAble = reply.takesPassedOn
+        relay.isAble = reply.acceptsRelayed
         witness.isClaimed = reply.isWitness
     }
 

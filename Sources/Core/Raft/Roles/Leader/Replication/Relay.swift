@@ -7,8 +7,6 @@
 // election timer, because it may arrive long after the leader has died. A relayed snapshot holds only committed entries.
 //
 // Why it makes progress: when a relay fails or is slow, the leader sends directly for a while.
-//
-// The public messages keep their released names: `passOn`, `Neighbour`, `carrier` and `takesPassedOn`.
 
 /// How a peer is reached through other members of its zone.
 struct Relay: Sendable {
@@ -74,8 +72,8 @@ extension LeaderRules {
     /// Chooses the peers in the zone of a relay that need the same entries, and counts those as sent.
     mutating func relay(
         _ request: AppendRequest, through sender: Int, bytes: Int, _ state: borrowing NodeState
-    ) -> [AppendRequest.Neighbour] {
-        var receivers: [AppendRequest.Neighbour] = []
+    ) -> [AppendRequest.RelayTarget] {
+        var receivers: [AppendRequest.RelayTarget] = []
         let next = request.previous.index.next
         for at in progress.indices where at != sender {
             guard progress[at].canGet(next, bytes: bytes, through: progress[sender], state.settings, now: state.now),

@@ -1,16 +1,14 @@
 // Records in the configuration where the members are, and the timers that follow from the distances between them.
 
 extension LeaderRules {
-    /// Records the zones that members have named, the timers for the measured round trips, and which commands every member
-    /// can apply. Called once per heartbeat.
+    /// Records the zones that members have named, the timers for the measured round trips, and the versions that every member
+    /// supports. Called once per heartbeat.
     mutating func adaptToPlaces(_ state: inout NodeState, _ effects: inout Effects) {
         guard let configuration = state.membership.current, transfer == nil, !state.isStopping, membershipWork.isIdle,
             state.commitIndex >= openingIndex, state.isConfigurationCommitted, !configuration.isJoint
         else { return }
         var policy = configuration.policy
         if state.settings.raisesClusterVersion { raiseVersions(&policy, configuration, state) }
-        // Older releases cannot read what follows.
-        guard policy.version >= .places else { return }
         policy.timing = neededTiming(configuration, state)
         let members = configuration.members.map { member in
             var member = member
@@ -20,12 +18,8 @@ extension LeaderRules {
             member.zone = namedZone(of: member, state) ?? member.zone
             return member
         }
-        // As long as nothing needs the next version, an older release can still be started.
         func placing(_ members: [ClusterConfiguration.Member]) -> ClusterConfiguration? {
-            guard
-                !policy.isSameExceptForVersion(as: configuration.policy) || members != configuration.members
-                    || policy.version > max(configuration.policy.version, .places)
-            else { return nil }
+            guard policy != configuration.policy || members != configuration.members else { return nil }
             return MembershipChange.placing(members, policy, in: bound(configuration, state))
         }
         // A named zone may leave too few zones for the copies of each write. The timers need not wait for it.

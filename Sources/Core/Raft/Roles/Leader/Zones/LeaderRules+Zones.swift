@@ -50,14 +50,12 @@ extension LeaderRules {
     /// tell.
     func reachesEnough(_ peer: Progress, _ state: borrowing NodeState) -> Bool? {
         guard !lacksMajority(peer, state), let configuration = state.membership.current else { return false }
-        // An earlier release never reports its links, so the wait for the first report is limited.
-        let isEarly = state.now - leadership.since < state.timing.electionTimeout.lowerBound
-        if isEarly, peer.facts.missingPeers == nil, LinkWatch.peers(state) != nil { return nil }
+        if peer.facts.missingPeers == nil, LinkWatch.peers(state) != nil { return nil }
         guard configuration.policy.durableZones > 1 else { return true }
         let reached = survey.reports[peer.peer]
         if let reached, DataCopies(configuration, progress, state).suffice(reached.contains) { return true }
-        // A follower's first reports precede the answers to its tests. A release that reports nothing is trusted.
-        return survey.age(now: state.now) < state.timing.electionTimeout.upperBound ? nil : reached == nil
+        // A follower's first reports precede the answers to its tests.
+        return reached == nil || survey.age(now: state.now) < state.timing.electionTimeout.upperBound ? nil : false
     }
 
     /// Whether a peer is known to be able to commit what this leader cannot.

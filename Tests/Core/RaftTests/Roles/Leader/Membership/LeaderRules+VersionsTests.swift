@@ -36,34 +36,36 @@ struct LeaderRulesVersionsTests {
     private static let new = SupportedVersions(cluster: .newest, application: 2)
     private static let old = SupportedVersions()
 
-    @Test("The versions rise to what every member supports, once, and only if something needs them")
+    /// What the cluster has at first.
+    private static let lowest = ClusterConfiguration.Policy(version: .lowest)
+
+    @Test("The versions rise to what every member supports, once")
     func raise() {
         let desk = leader([2: Self.new, 3: .init(cluster: .newest, application: 1)])
-        #expect(policy(desk) == .init(version: .places, applicationVersion: 1) && desk.isConfigurationCommitted)
+        #expect(policy(desk) == .init(version: .newest, applicationVersion: 1) && desk.isConfigurationCommitted)
         let last = desk.state.log.last
         Places.pass(.seconds(2), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(desk.state.log.last == last)
-        let idle = leader([2: Self.new, 3: Self.new]) { $0.applicationVersion = 0 }
-        #expect(policy(idle) == .init(), "an older release can still be started on this data")
+        let beside = leader([2: Self.new, 3: .init(cluster: .lowest, application: 2)])
+        #expect(policy(beside) == .init(version: .lowest, applicationVersion: 2))
     }
 
     @Test("Nothing is raised while a member is old, is away, or does not say what it supports")
     func notRaised() {
-        for desk in [
-            leader([2: Self.new, 3: Self.old]), leader([2: Self.new]),
-            leader([2: Self.new, 3: .init(cluster: .first, application: 2)]),
-        ] {
-            Places.pass(.seconds(2), desk, answering: [2: .ms(1)])
-            #expect(policy(desk) == .init())
-            let refused = ask(.zone(2, "b"), desk)
-            #expect(refused.error?.code == .invalidConfiguration && refused.error?.outcome == .nothingHappened)
-            #expect(refused.error?.message.contains("must be updated, and must answer: node 3 ") == true)
-            #expect(ask(.version(.newest), desk).error?.code == .invalidConfiguration && policy(desk) == .init())
-        }
         let unknown = leader([2: Self.new])
         start(3, unknown, nil)
-        Places.pass(.seconds(2), unknown, answering: [2: .ms(1), 3: .ms(1)])
-        #expect(policy(unknown) == .init())
+        let cases: [(LeaderDesk, [NodeID])] = [
+            (leader([2: Self.new, 3: Self.old]), [2, 3]), (leader([2: Self.new]), [2]), (unknown, [2, 3]),
+        ]
+        for (desk, answering) in cases {
+            Places.pass(.seconds(2), desk, answering: answering.reduce(into: [:]) { $0[$1] = .ms(1) })
+            for request in [ConfigurationRequest.version(.newest), .programVersion(2)] {
+                let refused = ask(request, desk)
+                #expect(refused.error?.code == .invalidConfiguration && refused.error?.outcome == .nothingHappened)
+                #expect(refused.error?.message.contains("must be updated, and must answer: node 3 ") == true)
+            }
+            #expect(policy(desk) == Self.lowest)
+        }
     }
 
     @Test("The last old member does not get the version that its removal allows")
@@ -72,7 +74,7 @@ struct LeaderRulesVersionsTests {
         _ = ask(.membership(.remove(3)), desk)
         // Node 3 does not answer, so its stream stays open for an election timeout.
         let acts = Places.pass(.ms(600), desk, answering: [2: .ms(1)])
-        #expect(policy(desk)?.version == .places && desk.rules.progress.map(\.peer) == [2, 3])
+        #expect(policy(desk)?.version == .newest && desk.rules.progress.map(\.peer) == [2, 3])
         let later = acts + desk.step([Places.acknowledges(3, desk)]).acts
         let sent = LeaderRulesPeersTests.appends(3, later).map(\.last.index)
         #expect(!sent.isEmpty && sent.allSatisfy { $0 < desk.state.membership.currentID.index })
@@ -80,55 +82,35 @@ struct LeaderRulesVersionsTests {
 
     @Test("A member that comes back as an older release keeps the version where it is")
     func downgrade() {
-        let desk = leader([2: Self.new, 3: Self.new]) { $0.applicationVersion = 0 }
+        let desk = leader([2: Self.new, 3: Self.new]) { $0.raisesClusterVersion = false }
         desk.step([.streamEnded(3, StreamID(23), reason: "it restarts")])
         start(3, desk, Self.old, stream: 50)
-        #expect(ask(.zone(2, "b"), desk).error?.code == .invalidConfiguration && policy(desk) == .init())
+        #expect(ask(.version(.newest), desk).error?.code == .invalidConfiguration && policy(desk) == Self.lowest)
     }
 
-    @Test("A held cluster keeps its version until an operator raises it, also when a request needs the next one")
-    func held() {
+    @Test(
+        "A held cluster keeps both versions, and each request raises only its own",
+        arguments: [
+            (ConfigurationRequest.version(.newest), ClusterConfiguration.Policy(version: .newest)),
+            (.programVersion(1), .init(version: .lowest, applicationVersion: 1)),
+            (.version(ClusterVersion(rawValue: 5)), lowest),
+        ])
+    func held(request: ConfigurationRequest, expected: ClusterConfiguration.Policy) {
         let desk = leader([2: Self.new, 3: Self.new]) { $0.raisesClusterVersion = false }
         Places.pass(.seconds(2), desk, answering: [2: .ms(1), 3: .ms(1)])
-        #expect(policy(desk) == .init())
-        let refused = ask(.zone(2, "b"), desk)
-        #expect(refused.error?.code == .invalidConfiguration && policy(desk) == .init())
-        #expect(refused.error?.message.contains("raft cluster version 2") == true)
-        let raised = ask(.version(.newest), desk)
+        #expect(policy(desk) == Self.lowest)
+        let caller = ask(request, desk)
         Places.pass(.ms(200), desk, answering: [2: .ms(1), 3: .ms(1)])
-        #expect(raised.answerCount == 1 && raised.error == nil)
+        #expect(caller.answerCount == 1 && caller.error == nil && policy(desk) == expected)
+    }
+
+    @Test("No version rises above that of the leader")
+    func aboveLeader() {
+        let newer = SupportedVersions(cluster: ClusterVersion(rawValue: 99), application: 3)
+        let desk = leader([2: newer, 3: newer])
+        #expect(ask(.programVersion(3), desk).error?.message.contains("node 1 runs version 2") == true)
+        #expect(ask(.version(newer.cluster), desk).error?.code == .invalidConfiguration)
         #expect(policy(desk) == .init(version: .newest, applicationVersion: 2))
-        #expect(ask(.version(.first), desk).error?.code == .invalidConfiguration, "it only grows")
-    }
-
-    @Test("A request that needs the next version raises it")
-    func implied() {
-        let desk = leader([2: Self.new, 3: Self.new]) { $0.applicationVersion = 0 }
-        #expect(ask(.zone(2, "b"), desk).error == nil && policy(desk)?.version == .places)
-    }
-
-    @Test("The wanted version is reached once every member can read it, unless the version is held")
-    func wanted() {
-        func version(beside third: ClusterVersion, raises: Bool = true) -> ClusterVersion? {
-            let desk = leader([2: Self.new, 3: .init(cluster: third, application: 2)]) {
-                $0.environment.wantedVersion = .idempotencyKeys
-                $0.raisesClusterVersion = raises
-            }
-            return policy(desk)?.version
-        }
-        #expect(version(beside: .newest) == .idempotencyKeys)
-        #expect(version(beside: .standbys) == .places)
-        #expect(version(beside: .newest, raises: false) == .first)
-    }
-
-    @Test("A script that asks for version 4 still works in a cluster that has gone beyond it")
-    func askingForFour() {
-        let desk = leader([2: Self.new, 3: Self.new]) { $0.raisesClusterVersion = false }
-        for version in [ClusterVersion.newest, .standbys] {
-            let caller = ask(.version(version), desk)
-            Places.pass(.ms(200), desk, answering: [2: .ms(1), 3: .ms(1)])
-            #expect(caller.answerCount == 1 && caller.error == nil && policy(desk)?.version == .newest)
-        }
     }
 
     @Test("A role that begins during a change of members still knows the committed version")
@@ -152,7 +134,7 @@ struct LeaderRulesVersionsTests {
     @Test("A member that cannot read or apply the entries gets none, nor a snapshot, and the status says why")
     func tooOld() throws {
         for (versions, reason) in [
-            (Self.old, "can read cluster version 1"),
+            (Self.old, "can read cluster version 7"),
             (.init(cluster: .newest, application: 1), "can apply version 1 of the program's commands"),
         ] {
             let desk = leader([2: Self.new, 3: Self.new])

@@ -13,7 +13,10 @@ struct CommitNoticeTests {
 
         init(isOnHost: Bool) throws {
             let share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: true, noticeDelay: .ms(25))
-            bench = try Bench { $0.environment.share = isOnHost ? share : nil }
+            bench = try Bench {
+                $0.environment.share = isOnHost ? share : nil
+                $0.timingBounds = nil
+            }
             node = try #require(bench.node)
             bench.start()
             bench.elect()
@@ -56,7 +59,7 @@ struct CommitNoticeTests {
         }
     }
 
-    @Test("A peer without a waiver, as of an earlier release, gets a notice", arguments: [false, true], [false, true])
+    @Test("A peer without a waiver gets a notice", arguments: [false, true], [false, true])
     func mixed(isOnHost: Bool, waivesFirst: Bool) throws {
         let group = try Group(isOnHost: isOnHost)
         try group.acknowledge(from: 2, waives: waivesFirst)

@@ -100,13 +100,13 @@ struct LeaderRulesPeersTests {
     }
 
     @Test("Entries cross the way to a distant zone once, and one member there passes them on to the others")
-    func passOn() throws {
+    func relayTargets() throws {
         let desk = try Self.zones()
         let acts = desk.step([Self.large]).acts
         let request = try #require(Self.appends(2, acts).first)
-        let expected = AppendRequest.Neighbour(node: 3, stream: LeaderRulesTests.stream(3), sequence: 2)
-        #expect(request.passOn == [expected] && Self.appends(3, acts).isEmpty)
-        #expect(Self.appends(4, acts).first?.passOn == [])
+        let expected = AppendRequest.RelayTarget(node: 3, stream: LeaderRulesTests.stream(3), sequence: 2)
+        #expect(request.relayTargets == [expected] && Self.appends(3, acts).isEmpty)
+        #expect(Self.appends(4, acts).first?.relayTargets == [])
         #expect(Places.progress(3, desk).relay.entrySender == 2 && Places.progress(3, desk).nextIndex == 5)
         desk.step([.durable(desk.lastWrite!), Places.acknowledges(3, desk), Places.acknowledges(4, desk)])
         #expect(desk.commitIndex == 4 && Places.progress(3, desk).matchIndex == 4, "each answers for itself")
@@ -116,21 +116,21 @@ struct LeaderRulesPeersTests {
     func smallEntries() throws {
         let desk = try Self.zones()
         let direct = desk.step([.command("a")]).acts
-        #expect(Self.appends(2, direct).first?.passOn == [] && Self.appends(3, direct).count == 1)
+        #expect(Self.appends(2, direct).first?.relayTargets == [] && Self.appends(3, direct).count == 1)
         desk.step([Places.acknowledges(2, desk), Places.acknowledges(3, desk)])
         desk.step([Self.large])
         let behind = desk.step([.command("b")]).acts
-        #expect(Self.appends(2, behind).first?.passOn.map(\.node) == [3] && Self.appends(3, behind).isEmpty)
+        #expect(Self.appends(2, behind).first?.relayTargets.map(\.node) == [3] && Self.appends(3, behind).isEmpty)
     }
 
     @Test("A member of an earlier release neither passes entries on nor gets them from a neighbour")
     func earlierRelease() throws {
         for old in [2, 3] as [NodeID] {
             let desk = try Self.zones()
-            desk.step([Places.beats(old, desk, takesPassedOn: false)])
+            desk.step([Places.beats(old, desk, acceptsRelayed: false)])
             let acts = desk.step([Self.large]).acts
             for peer in [2, 3] as [NodeID] {
-                #expect(Self.appends(peer, acts).map(\.passOn) == [[]], "\(old), \(peer)")
+                #expect(Self.appends(peer, acts).map(\.relayTargets) == [[]], "\(old), \(peer)")
             }
         }
     }
@@ -150,10 +150,10 @@ struct LeaderRulesPeersTests {
         #expect(Self.appends(3, acts).first?.previous.index == 3, "from the last entry that it is known to hold")
         desk.step([Places.acknowledges(3, desk)])
         let again = desk.step([Self.large]).acts
-        #expect(Self.appends(2, again).first?.passOn == [] && Self.appends(3, again).count == 1)
+        #expect(Self.appends(2, again).first?.relayTargets == [] && Self.appends(3, again).count == 1)
         desk.step([2, 3, 4].map { Places.acknowledges($0, desk) } + [.durable(desk.lastWrite!)])
         Places.pass(.seconds(11), desk, answering: [2: .ms(1), 3: .ms(1), 4: .ms(1)])
-        #expect(Self.appends(2, desk.step([Self.large]).acts).first?.passOn.map(\.node) == [3], "another attempt")
+        #expect(Self.appends(2, desk.step([Self.large]).acts).first?.relayTargets.map(\.node) == [3], "another attempt")
     }
 
     @Test("Entries that have not reached the relay either are given four election timeouts")

@@ -216,7 +216,7 @@ struct ProgressTests {
     func release() {
         var progress = replicating(match: 4, next: 5)
         var reply = HeartbeatReply(
-            term: 1, stream: StreamID(1), round: 0, isRejected: false, takesPassedOn: true)
+            term: 1, stream: StreamID(1), round: 0, isRejected: false, acceptsRelayed: true)
         reply.isWitness = true
         progress.heartbeatAnswered(reply, now: .zero)
         progress.streamStarted(StreamID(2), nextIndex: 5, now: .zero, versions: .init(cluster: .places))

@@ -7,7 +7,7 @@ struct SnapshotRelayTests {
     typealias LeaderDesk = Desk<LeaderRules>
 
     /// Nodes 2, 3 and 4 are in a distant zone. Entries 1 to 4 were purged.
-    private func leader(isSteady: Bool = true, takesPassedOn: Bool = true) throws -> LeaderDesk {
+    private func leader(isSteady: Bool = true, acceptsRelayed: Bool = true) throws -> LeaderDesk {
         let desk = try Places.leader(
             [2: "b", 3: "b", 4: "b"], log: [1, 1, 2, 2, 2], makesSnapshots: true
         ) {
@@ -17,7 +17,7 @@ struct SnapshotRelayTests {
         }
         desk.state.record(manifest(4, 2))
         if isSteady { Places.pass(.ms(200), desk, answering: [2: .ms(1), 3: .ms(1), 4: .ms(1)]) }
-        if !takesPassedOn { desk.step([Places.beats(2, desk, takesPassedOn: false)]) }
+        if !acceptsRelayed { desk.step([Places.beats(2, desk, acceptsRelayed: false)]) }
         return desk
     }
 
@@ -120,7 +120,7 @@ struct SnapshotRelayTests {
 
     @Test("Only members of the same zone and a release that knows it help, each one member at a time")
     func whoHelps() throws {
-        let old = try leader(takesPassedOn: false)
+        let old = try leader(acceptsRelayed: false)
         _ = comesBackEmpty(4, old)
         #expect(Places.progress(4, old).relay.snapshotSender == 3)
         #expect(

@@ -36,12 +36,12 @@ enum Places {
 
     /// The answer of a peer of this release to the latest heartbeat.
     static func beats(
-        _ peer: NodeID, _ desk: Desk<LeaderRules>, zone: String? = nil, takesPassedOn: Bool = true,
+        _ peer: NodeID, _ desk: Desk<LeaderRules>, zone: String? = nil, acceptsRelayed: Bool = true,
         isWitness: Bool = false
     ) -> Message {
         var reply = HeartbeatReply(
             term: 3, stream: progress(peer, desk).stream ?? StreamID(0), round: desk.rules.reads.round,
-            isRejected: false, zone: zone, takesPassedOn: takesPassedOn)
+            isRejected: false, zone: zone, acceptsRelayed: acceptsRelayed)
         reply.isWitness = isWitness
         return .reply(.heartbeat(reply), from: peer)
     }
@@ -93,7 +93,7 @@ enum Places {
     {
         var reply = HeartbeatReply(
             term: 3, stream: progress(peer, desk).stream ?? StreamID(0), round: desk.rules.reads.round,
-            isRejected: false, takesPassedOn: true)
+            isRejected: false, acceptsRelayed: true)
         change(&reply)
         return .reply(.heartbeat(reply), from: peer)
     }
@@ -211,9 +211,9 @@ struct LeaderRulesPlacesTests {
     @Test("A voter that answers but was measured too seldom may be far away, so the timers wait for it")
     func newVoter() {
         let desk = plain()
-        Places.pass(.seconds(3), desk, answering: [2: .ms(1)])
+        Places.pass(.ms(700), desk, answering: [2: .ms(1)])
         // Node 3 answers only now, for the first time.
-        Places.pass(.ms(300), desk, answering: [2: .ms(1), 3: .ms(90)])
+        Places.pass(.ms(600), desk, answering: [2: .ms(1), 3: .ms(90)])
         #expect(timing(desk) == nil)
         Places.pass(.seconds(2), desk, answering: [2: .ms(1), 3: .ms(90)])
         #expect(timing(desk)?.electionTimeout.upperBound == .ms(791))

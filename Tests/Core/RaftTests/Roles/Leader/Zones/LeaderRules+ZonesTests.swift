@@ -152,9 +152,9 @@ struct LeaderRulesZonesTests {
         #expect(transition == (isEnough ? .become(.follower) : .stay))
     }
 
-    @Test("A preferred member gets the leadership only if it reaches enough, or runs a release that does not say")
+    @Test("A preferred member gets the leadership only if it reaches enough")
     func preferred() throws {
-        for (reached, target) in [([1, 4], nil), ([1, 2, 4], 4), ([], 4)] as [([NodeID], NodeID?)] {
+        for (reached, target) in [([1, 4], nil), ([1, 2, 4], 4), ([], nil)] as [([NodeID], NodeID?)] {
             let desk = try leader([2: "a", 3: "a", 4: "b"], preferredZone: "b")
             pass(.seconds(10), desk, reaching: [2: [1, 2, 3, 4], 3: [1, 2, 3, 4], 4: reached])
             #expect(desk.rules.transfer?.target == target, "it reaches \(reached)")

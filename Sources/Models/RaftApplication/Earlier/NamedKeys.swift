@@ -1,28 +1,11 @@
 internal import Raft
 
-/// The form that idempotency keys have in snapshots below cluster version 5, which release 0.5.0 reads and writes.
+/// The form that idempotency keys have in snapshots that earlier releases have made below cluster version 5.
 ///
 /// The keys are in the order of their names. Each has the fields of a `KeyRecord`, without the hash:
 ///
 ///     u32 length and name · u64 digest of the message · u32 length and reply · i64 expiry
 enum NamedKeys {
-    /// - Parameter log: All its keys must have names.
-    static func encode(_ log: KeyLog) throws(RaftError) -> [UInt8] {
-        var records: [KeyRecord] = []
-        for page in log.encoded {
-            var reader = ByteReader(page, of: "idempotency keys")
-            while !reader.rest.isEmpty { records.append(try KeyRecord(from: &reader)) }
-        }
-        var bytes: [UInt8] = []
-        for record in records.sorted(by: { $0.name.lexicographicallyPrecedes($1.name) }) {
-            bytes.put(counted: Array(record.name))
-            bytes.put(record.messageDigest)
-            bytes.put(counted: Array(record.reply))
-            bytes.put(record.expiry.nanoseconds)
-        }
-        return bytes
-    }
-
     static func decode(_ bytes: ArraySlice<UInt8>) throws(RaftError) -> MessageKeys {
         var reader = ByteReader(bytes, of: "saved idempotency keys")
         var records: [KeyRecord] = []

@@ -1,13 +1,11 @@
-internal import Raft
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 
 extension TransactionForm {
-    /// Also lifts the bounds on what the transaction changes, if every member of the node's cluster knows how.
-    init(_ request: KeyValueTransaction, after revision: UInt64, on node: RaftNode<KeyValueMachine>) {
+    /// Also lifts the bounds on what the transaction changes.
+    init(proposing request: KeyValueTransaction, after revision: UInt64) {
         self.init(request, after: revision)
-        command.isUnbounded =
-            command.mayExceedBounds && node.withStatus { $0.applicationVersion } >= KeyValueCommand.versionOfUnbounded
+        command.isUnbounded = command.mayExceedBounds
     }
 }
 

@@ -24,14 +24,14 @@ public enum FileKind: Hashable, Sendable {
 ///
 /// ``POSIXFileSystem`` is the real implementation. A simulation keeps the files in memory and decides what survives a
 /// crash. Calls are synchronous. A created, renamed or removed name is durable only after ``syncDirectory(_:)``, and
-/// written bytes only after ``FileHandle/sync()``.
+/// written bytes only after ``StorageFile/sync()``.
 ///
 /// Every error has the code `.storage`, or `.outOfSpace` when only free space is missing, and names the operation, the
 /// path and the system's reason.
-public protocol FileSystem: Sendable {
+public protocol StorageFileSystem: Sendable {
     /// Returns what `path` names, or nil when it does not exist.
     func kind(of path: String) throws(RaftError) -> FileKind?
-    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any FileHandle
+    func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile
     /// Renames a file, and atomically replaces `newPath` if it exists. Only a member that rejoins also renames directories,
     /// and moves names from one directory to another.
     func rename(_ path: String, to newPath: String) throws(RaftError)
@@ -47,7 +47,7 @@ public protocol FileSystem: Sendable {
 }
 
 /// One open file. Safe to use from several threads at once, except for ``close()``.
-public protocol FileHandle: AnyObject, Sendable {
+public protocol StorageFile: AnyObject, Sendable {
     var path: String { get }
     /// Reads into `buffer`, beginning at `offset`.
     ///
@@ -78,7 +78,7 @@ protocol CachedFile {
     func evict(upTo end: Int)
 }
 
-extension FileHandle {
+extension StorageFile {
     /// Asks that the next reads before `end` come from the disk.
     func dropCache(upTo end: Int) { (self as? any CachedFile)?.evict(upTo: end) }
 
@@ -111,7 +111,7 @@ extension FileHandle {
     }
 }
 
-extension FileSystem {
+extension StorageFileSystem {
     /// Creates `path` and its missing parents, each durably.
     func makeDirectories(_ path: String) throws(RaftError) {
         if try kind(of: path) == .directory { return }

@@ -9,7 +9,7 @@ package struct RefusedSnapshot {
 
     package let manifest: SnapshotManifest
     private let folder: String
-    private let fileSystem: any FileSystem
+    private let fileSystem: any StorageFileSystem
 
     package var path: String { folder + "/" + SnapshotFile.name(of: manifest) + Self.suffix }
 
@@ -17,7 +17,7 @@ package struct RefusedSnapshot {
     ///
     /// - Returns: nil if there is none from which the log continues, or if the log needs none.
     package static func find(
-        in directory: String, for log: RecoveredLog, fileSystem: any FileSystem = POSIXFileSystem()
+        in directory: String, for log: RecoveredLog, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> RefusedSnapshot? {
         let purged = log.purged
         let folder = withoutTrailingSlashes(directory) + "/snapshots"
