@@ -7,7 +7,8 @@ import Testing
 /// What the commands that scripts use print for the recorded server, and for a service of actors.
 ///
 /// The transcripts stand beside the archives. A later version runs the lines of each transcript, so the lists here may
-/// change. A line that begins with `~` is compared by its shape.
+/// change. A line that begins with `~` is compared by its shape. If the changelog names a change of an output, the
+/// transcript has the new one.
 enum RecordedOutputs {
     private static let serverScript = #"""
         raft snapshot inspect backup

@@ -36,6 +36,9 @@ enum RecordedWork {
     /// How many messages a runner has under way.
     private static let pingCount = 2
 
+    /// What the held timer adds to the total.
+    static let tip = 100
+
     static func record(_ archive: RecordedData.Archive) async throws {
         let hosts = try await ServedCluster.ofActors("ReleasedActorRelay")
         // The backtrace of a debug build takes a minute.
@@ -102,9 +105,26 @@ enum RecordedWork {
                 try await !hosts.require("timer", "list", "--group", group, "-o", "json").contains(#""id":"#)
             }
             // The other tip would not trap now either, but it was passed over.
-            #expect(try await total(at: hosts) == payments + 100)
+            #expect(try await total(at: hosts) == payments + tip)
             for id in 1...3 { try await hosts.stop(id, SIGKILL) }
         }
+    }
+
+    /// Starts the hosts on the work that 0.8.0 has recorded under a hold, and returns the number of its payments.
+    static func resumeHeld(at hosts: ServedCluster, version: Int) async throws -> Int {
+        let archive = RecordedData.Archive(of: .work, in: ReleasedDataTests.folder.appending(path: "0.8.0/held").path)
+        let ledger: Ledger = try await archive.unpack(into: hosts.directory)
+        for id in 1...3 {
+            try await hosts.start(id, data: "data-\(id)", "--members", hosts.members, "--hold-cluster-version")
+        }
+        try await hosts.untilEveryGroupLeads()
+        for group in groups {
+            try await eventually("\(group) has version \(version)") {
+                try await hosts.run("cluster", "version", "\(version)", "--group", group).text.hasPrefix(
+                    "cluster version \(version)\n")
+            }
+        }
+        return ledger.receipts.count
     }
 
     /// Leaves entries in the log that park messages, deliver them later, and carry out an operator's order.

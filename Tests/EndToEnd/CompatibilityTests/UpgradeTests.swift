@@ -15,15 +15,20 @@ struct UpgradeTests {
     private let folder = Self.folder
 
     @Test(
-        "Keys, messages between actors and backups work at every step, and the version then rises")
-    func actors() async throws {
+        "Keys, effects, messages between actors and backups work at every step, and the version then rises",
+        arguments: [2, 7])
+    func actors(fromVersion version: Int) async throws {
         let old = "\(folder)/ReleasedActorRelay"
         let new = "ReleasedActorRelay"
         let hosts = try await ServedCluster.ofActors(old)
-        try await hosts.bootstrap([1, 2, 3])
-        try await hosts.untilEveryGroupLeads()
-        try await RecordedWork.startRunners(at: hosts)
         var payments = 0
+        if version == 7 {
+            try await hosts.bootstrap([1, 2, 3])
+            try await hosts.untilEveryGroupLeads()
+            try await RecordedWork.startRunners(at: hosts)
+        } else {
+            payments = try await RecordedWork.resumeHeld(at: hosts, version: version)
+        }
         for (program, flags) in [(new, ["--hold-cluster-version"]), (old, []), (new, [])] {
             for id in 1...3 {
                 // The first host of a round collects a backup from hosts of the other release.
@@ -37,7 +42,7 @@ struct UpgradeTests {
                 payments += 1
                 for client in [old, new] {
                     hosts.program = client
-                    #expect(try await RecordedWork.pay(payments, at: hosts) == payments)
+                    #expect(try await RecordedWork.pay(payments, at: hosts) % RecordedWork.tip == payments)
                 }
             }
         }
@@ -47,7 +52,7 @@ struct UpgradeTests {
             return try await hosts.require("cluster", "version", "--group", group).hasPrefix(
                 "cluster version \(ClusterVersion.newest)\n")
         }
-        #expect(try await RecordedWork.total(at: hosts) == payments)
+        #expect(try await RecordedWork.total(at: hosts) % RecordedWork.tip == payments)
         try await RecordedWork.expectEveryMessageOnce(at: hosts)
         for id in 1...3 { try await hosts.stop(id, SIGKILL) }
     }

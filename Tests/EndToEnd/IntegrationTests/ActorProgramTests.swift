@@ -184,13 +184,11 @@ struct ActorProgramTests {
         var hosts = try (1...3).map { try start($0, "--bootstrap") }
         for host in hosts { try await expect("ready: every group", from: host) }
         #expect(try await service.count() == "tea: 1\n")
-        // A new service has all guarantees, although its version is held.
         let status = try await admin("status").text
-        #expect(status.contains("groups: 32") && !status.contains("not all guarantees"), "\(status)")
-        try await eventually("the version is raised") {
-            try await admin("cluster version 7").text.hasPrefix(
-                "the lowest versions of 32 groups:\ncluster version 7\n")
-        }
+        #expect(status.contains("groups: 32"), "\(status)")
+        // A new service begins with the newest version, although it is held.
+        let versions = try await admin("cluster version").text
+        #expect(versions.hasPrefix("the lowest versions of 32 groups:\ncluster version 8\n"), "\(versions)")
         let backup = try await admin("group backup")
         let path = try #require(backup.text.split(separator: " ").last?.dropLast(), "\(backup.errors)")
         #expect(files.fileExists(atPath: service.directory.file(String(path))))

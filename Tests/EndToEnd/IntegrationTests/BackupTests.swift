@@ -102,7 +102,7 @@ struct BackupTests {
             try await cluster.require("status").contains("no leader")
         }
         let status = try await cluster.run("status")
-        #expect(status.errorsWithoutWaiting.hasPrefix("raft: no leader; ") && status.text.hasPrefix("cluster "))
+        #expect(status.text.hasPrefix("no leader; ") && status.errorsWithoutWaiting.isEmpty, "\(status)")
         #expect(try await health() == 4)
         #expect(try await health("--serving") == 0)
         try await cluster.stop(1)

@@ -18,6 +18,7 @@ struct LostDiskTests {
         // The process is restarted one second later. Removing the files one by one could take longer.
         kill(pid, SIGKILL)
         try FileManager.default.moveItem(atPath: "\(cluster.data)/node-\(lost)", toPath: cluster.directory.file("lost"))
+        try FileManager.default.removeItem(atPath: "\(cluster.data)/node-\(lost).started")
         try await eventually("node \(lost) is started again") {
             cluster.processID(of: lost).map { $0 != pid } ?? false
         }
@@ -42,7 +43,9 @@ struct LostDiskTests {
         }
         for id in 1...3 { try await cluster.stop(id, SIGKILL) }
         for id in 2...3 {
-            try FileManager.default.removeItem(atPath: cluster.file("data-\(id)"))
+            for name in ["data-\(id)", "data-\(id).started"] {
+                try FileManager.default.removeItem(atPath: cluster.file(name))
+            }
             try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members)
         }
         try await cluster.putUntilDone("new", "2")

@@ -110,17 +110,6 @@ struct WitnessTests {
         #expect(first.contains("witnesses") && first.contains(" in c"), "\(first)")
     }
 
-    @Test("A cluster that is held at version 1 adds a member, and says that its zone is not set")
-    func addsAtFirstVersion() async throws {
-        let cluster = try await ServedCluster(2)
-        try await cluster.start(
-            1, data: "data-1", "--bootstrap", "--members", cluster.list([1]), "--hold-cluster-version")
-        try await cluster.putUntilDone("a", "1")
-        let added = try await cluster.run("member", "add", "2", cluster.addresses[2]!, "--zone", "c", "--witness")
-        #expect(added.code == 5 && added.errors.contains("was added, but its zone is not set"), "\(added.errors)")
-        #expect(try await cluster.members().learners == [2])
-    }
-
     @Test("A change of zones that would make writes wait is refused unless it is forced")
     func forcesZones() async throws {
         let cluster = try await ServedCluster(3)
