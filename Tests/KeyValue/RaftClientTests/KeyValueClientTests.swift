@@ -558,7 +558,7 @@ struct KeyValueClientTests {
         #expect(cluster.connected == ["b", "c"])
     }
 
-    @Test("A member is added with its zone in one request")
+    @Test("A member is added with its zone, which is set again for a leader of 0.8.0 at cluster version 1")
     func addsMember() async throws {
         let cluster = FakeCluster()
         let requests = Locked<[ConfigurationRequest]>([])
@@ -569,7 +569,7 @@ struct KeyValueClientTests {
         }
         try await cluster.client().addMember(4, at: "d:1", zone: "oslo", isWitness: true)
         let add = ConfigurationRequest.add(4, address: "d:1", promotedWhenReady: nil, zone: "oslo", isWitness: true)
-        #expect(requests.withLock { $0 } == [add])
+        #expect(requests.withLock { $0 } == [add, .zone(4, "oslo")])
     }
 
     @Test("A complete membership change is sent to the leader, and waits while another change is in progress")

@@ -222,6 +222,7 @@ struct EffectRecordTests {
         let report = replica.machine.context.effects.report(
             [logged.started[1].id], through: replica.machine.context.entry.index, of: ActorGroup<Firm>.self)
         let saved = try replica.snapshot()
+        #expect(!saved.contains("RAFTEFF1".utf8), "0.8.0 has that section only for logged effects")
 
         replica.machine.context.clusterVersion = .lowest
         try replica.restore(saved)

@@ -9,6 +9,7 @@ struct ContextCopy<Machine: Application>: Sendable {
     let effects: PendingEffects<Machine.Effect>
     let messageStore: MessageStore
     let keys: KeyLog
+    let earlier: EarlierRules
 
     init(_ context: ApplicationContext<Machine>) {
         time = context.now
@@ -16,6 +17,7 @@ struct ContextCopy<Machine: Application>: Sendable {
         effects = context.effects
         messageStore = context.messageStore
         keys = context.keys.log
+        earlier = context.earlier
     }
 
     func timerRecords() throws -> [TimerTable<Machine.Timer>.Record] { try timers.rows.map { try .init($0) } }

@@ -33,11 +33,14 @@ enum SavedContext<Machine: Application> {
         if context.timers.count > 0 {
             try Section.timers.put(context.timers.encoded(as: Machine.Timer.self), into: sink)
         }
-        if context.effects.count > 0 || !context.effects.log.isUnused {
+        var agenda = Agenda(
+            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
+        if context.earlier.runsUnloggedEffects {
+            // A member of 0.8.0 would take the bytes in the section for logged ones, which no note can move.
+            agenda.effects = context.effects.records
+        } else if context.effects.count > 0 || !context.effects.log.isUnused {
             try Section.effects.put([context.effects.encoded()[...]], into: sink)
         }
-        let agenda = Agenda(
-            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
         try Section.agenda.put([CodedValue.state(agenda)[...]], into: sink)
     }
 

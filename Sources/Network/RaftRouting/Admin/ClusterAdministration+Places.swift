@@ -18,7 +18,8 @@ extension ClusterAdministration {
     ///   - waiting: whether to wait until the node has caught up and can be promoted.
     ///   - seen: makes the change only if the members are still those of this entry.
     ///   - timeout: the timeout of the whole call; nil for that of the client.
-    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but has not caught up in time.
+    /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but its zone is not confirmed, or it
+    ///   has not caught up in time.
     public func addMember(
         _ id: NodeID, at address: String, zone: String? = nil, isWitness: Bool = false, promotedWhenReady: Bool? = nil,
         waiting: Bool = false, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
@@ -27,8 +28,18 @@ extension ClusterAdministration {
         func timeLeft() -> Duration { max(deadline - clock.now, .milliseconds(1)) }
         let request = ConfigurationRequest.add(
             id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)
-        // Two calls, so that a wait that times out is told from a node that was not added.
+        // The wait is a call of its own, so that its timeout is told from a node that was not added.
         try await change(request, ifUnchangedSince: seen, timeout: timeLeft())
+        if let zone {
+            // A leader of 0.8.0 at cluster version 1 has left out the zone. At any other, this changes nothing.
+            do throws(RaftClientError) { try await setZone(of: id, to: zone, timeout: timeLeft()) } catch {
+                throw RaftClientError(
+                    .outcomeUnknown,
+                    "node \(id) was added, but its zone may not be set; run `raft member zone \(id) \(zone)`: \(error.message)",
+                    reason: error.reason
+                )
+            }
+        }
         guard waiting else { return }
         do throws(RaftClientError) { try await change(request, waiting: true, timeout: timeLeft()) } catch {
             throw RaftClientError(

@@ -59,7 +59,7 @@ final class AppliedSessions<Machine: StateMachine> {
         guard Machine.sessions == .rebuilt, !DefaultLastApplied.isUsed(by: &machine) else { return }
         throw RaftError(
             .stateMachine,
-            "\(Machine.self) implements lastApplied, so it has files of its own, but it does not say whether client sessions are in them. Return .kept from `sessions` and store them, so that each write is applied once. Return .none only if the cluster has never used a session. If the state is in memory, remove lastApplied"
+            "\(Machine.self) implements lastApplied, so it has files of its own, but it does not say whether client sessions are in them. For a new cluster, return .kept from `sessions` and store them, so that each write is applied once. If other members run it without `sessions`, return .none, because a session would stop them. If the state is in memory, remove lastApplied"
         )
     }
 
