@@ -19,7 +19,9 @@ extension ScenarioRun {
             for id in try resolve(set) {
                 let status = world.node(id).node?.status
                 let isLeading = status?.role == .leader && (term == nil || status?.currentTerm == term)
-                if isLeading != leads { return "node \(id): \(status?.description ?? "down")" }
+                // The first leader of a cluster waits for the members' versions before it appends anything.
+                let isOpening = isLeading && status?.last.term != status?.currentTerm
+                if isLeading != leads || isOpening { return "node \(id): \(status?.description ?? "down")" }
             }
             return nil
         case .node(let set, let attributes):
