@@ -248,7 +248,7 @@ struct RaftNodeWriteTests {
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
             bootstrap: LocalCluster.members([1]), logger: logger)
         let error = await #expect(throws: RaftError.self) { try await node.start() }
-        #expect(error?.code == .stateMachine && error?.message.contains("Return .kept from `sessions`") == true)
+        #expect(error?.code == .stateMachine && error?.message.contains("return .kept from `sessions`") == true)
     }
 
     @Test("Beside a member of the last release, an output of Void is written in a session")
