@@ -59,17 +59,12 @@ let package = Package(
         .library(name: "RaftLifecycle", targets: ["RaftLifecycle"]),
         .library(name: "RaftMetrics", targets: ["RaftMetrics"]),
         .library(name: "RaftTracing", targets: ["RaftTracing"]),
-        .library(name: "RaftCodable", targets: ["RaftCodable"]),
         .library(name: "RaftNodes", targets: ["RaftNodes"]),
         .library(name: "RaftApplication", targets: ["RaftApplication"]),
         .library(name: "RaftActors", targets: ["RaftActors"]),
-        .library(name: "RaftRuntime", targets: ["RaftRuntime"]),
         .library(name: "RaftStorage", targets: ["RaftStorage"]),
         .library(name: "RaftTransport", targets: ["RaftTransport"]),
-        .library(name: "RaftKeyValueModel", targets: ["RaftKeyValueModel"]),
-        .library(name: "RaftKeyValue", targets: ["RaftKeyValue"]),
         .library(name: "RaftClient", targets: ["RaftClient"]),
-        .library(name: "RaftEtcd", targets: ["RaftEtcd"]),
         .library(name: "RaftServer", targets: ["RaftServer"]),
         .library(name: "RaftSimulation", targets: ["RaftSimulation"]),
         // Its folder is not `raft`: that would be `Raft` on a disk that does not tell the two apart.
@@ -130,8 +125,7 @@ package.targets += [
 // MARK: Programming models on top of a state machine
 
 package.targets += [
-    library("RaftCodable", ["Raft"]),  // Codable commands and states, queries, waiting, and the check of releases.
-    library("RaftApplication", ["RaftCodable"]),  // Time, timers, effects and replicated actors.
+    library("RaftApplication", ["Raft"])  // Time, timers, effects and replicated actors.
 ].located(in: "Sources/Models")
 
 // MARK: Running nodes and hosts, for any state machine
@@ -142,15 +136,12 @@ package.targets += [
     library("RaftMetrics", ["Raft", "CoreMetrics"]),
     library("RaftTracing", ["Raft", "Tracing"]),
     library("RaftGroups", ["RaftStorage"]),  // Many groups on one host.
-    library("RaftHosting", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),  // A node's services.
-    // One durable node with a program's state machine, and its clients.
-    library("RaftEmbeddedNode", ["RaftHosting", "RaftRouting", "RaftCodable", "RaftLifecycle"]),
-    library("RaftCommandLine", ["RaftHosting", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `dev`.
-    library("RaftNodes", ["RaftEmbeddedNode", "RaftCommandLine"]),  // The `main` of a state machine.
-    // Adds applications, hosts and actors.
-    library("RaftEmbedding", ["RaftEmbeddedNode", "RaftGroups", "RaftApplication"]),
-    library("RaftRuntime", ["RaftEmbedding"]),  // Adds an application as a service.
-    library("RaftActors", ["RaftRuntime", "RaftNodes"]),  // The `main` of a service of actors.
+    // What every serving process has: listeners, certificates, backups, metrics and the audit log.
+    library("RaftProcess", ["RaftProtocol", "RaftStorage", "RaftMetrics"]),
+    library("RaftCommandLine", ["RaftProcess", "RaftRouting", "ArgumentParser"]),  // Flags, signals, `serve` and `dev`.
+    // One durable node with a program's state machine, its `main`, and its clients.
+    library("RaftNodes", ["RaftCommandLine", "RaftApplication", "RaftLifecycle"]),
+    library("RaftActors", ["RaftNodes", "RaftGroups"]),  // Hosts of many groups, and services of actors.
 ].located(in: "Sources/Runtime")
 
 // MARK: The key-value server
@@ -165,7 +156,7 @@ package.targets += [
     library("RaftClient", ["RaftKeyValueModel", "RaftRouting", "CKeyValueProtos"]),
     library("RaftEtcd", ["RaftKeyValueModel", "RaftTransport", "CEtcdProtos"]),  // Serves etcd's clients.
     library("RaftEtcdClient", ["RaftEtcd", "NIOHPACK", "NIOHTTP2"]),  // Reads the source of an import.
-    library("RaftServer", ["RaftHosting", "RaftKeyValue", "RaftClient", "RaftEtcd"]),
+    library("RaftServer", ["RaftProcess", "RaftKeyValue", "RaftClient", "RaftEtcd"]),
 ].located(in: "Sources/KeyValue")
 
 // MARK: The programs `raft` and `raft-admin`
@@ -189,7 +180,7 @@ package.targets += [
 package.targets += [
     library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
     library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
-    library("RaftServiceSimulation", ["RaftCampaigns", "RaftEmbedding", "RaftAdminTool"]),  // Actors, as deployed.
+    library("RaftServiceSimulation", ["RaftCampaigns", "RaftActors", "RaftAdminTool"]),  // Actors, as deployed.
     program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
 ].located(in: "Tests/Campaigns")
 
@@ -207,9 +198,9 @@ let examples = [
     runtimeExample("Actors/JobQueue", "RaftActors"),
     runtimeExample("Actors/Bank", "RaftActors"),
     runtimeExample("StateMachines/Durable", "RaftNodes"),
-    runtimeExample("StateMachines/Upgrade"),
+    runtimeExample("StateMachines/Upgrade", "RaftNodes"),
     example("StateMachines/InMemory", ["Raft"]),
-    example("StateMachines/OwnTransport", ["RaftCodable", "RaftTransport"]),
+    example("StateMachines/OwnTransport", ["RaftTransport"]),
     example("StateMachines/Ledger", ["RaftStorage"]),
     example("StateMachines/SQLite", ["RaftStorage", "CSQLite"]),
     example("KeyValue/Discovery", ["ExamplesSupport"]),
@@ -229,6 +220,7 @@ package.targets += [
     tests(of: "RaftStorage", ["RaftSimulation"]),
     tests(of: "RaftHistory"),
     tests("PaperTests", ["Raft"]),
+    tests("CodingTests", ["Raft"]),
 ].located(in: "Tests/Core")
 package.targets += [
     tests(of: "RaftTransport", ["MetricsTestKit"]),
@@ -236,21 +228,18 @@ package.targets += [
     tests(of: "RaftRouting"),
 ].located(in: "Tests/Network")
 package.targets += [
-    tests(of: "RaftCodable"),
-    tests(of: "RaftApplication", ["RaftSimulation"]),
+    tests(of: "RaftApplication", ["RaftSimulation"])
 ].located(in: "Tests/Models")
 package.targets += [
     tests(of: "RaftGroups", ["RaftCampaigns"]),
     tests(of: "RaftLifecycle"),
     tests(of: "RaftMetrics", ["MetricsTestKit"]),
     tests(of: "RaftTracing", ["InMemoryTracing", "RaftActors"]),
-    tests(of: "RaftHosting"),
-    tests(of: "RaftEmbeddedNode"),
+    tests(of: "RaftProcess"),
     tests(of: "RaftNodes", ["DurableExample"]),
-    tests(of: "RaftEmbedding", ["CProtobufSpy", "NIOEmbedded"]),
     tests(of: "RaftCommandLine"),
-    tests(of: "RaftActors"),
-    tests(of: "RaftRuntime"),
+    tests(of: "RaftActors", ["CProtobufSpy", "NIOEmbedded"]),
+    tests("RuntimeTests", ["RaftActors"]),  // Nodes, hosts and clients over TLS.
 ].located(in: "Tests/Runtime")
 package.targets += [
     tests(of: "RaftKeyValueModel"),
@@ -278,7 +267,7 @@ package.targets += [
 package.targets += [
     tests("TidyTests", []),  // The house rules.
     // Runs Tests/Programs/Fuzzing/Corpus.
-    tests("CorpusTests", ["RaftCommand", "RaftEmbedding", "RaftSimulation", "NIOEmbedded"]),
+    tests("CorpusTests", ["RaftCommand", "RaftActors", "RaftSimulation", "NIOEmbedded"]),
     tests("TransportConformanceTests", ["RaftSimulation", "OwnTransportExample"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),
@@ -293,12 +282,12 @@ package.targets += [
 
 if buildsCompatibility {
     package.targets += [
-        released("JobQueue", "RaftRuntime"),
-        released("Bank", "RaftRuntime"),
+        released("JobQueue", "RaftNodes"),
+        released("Bank", "RaftActors"),
         released("ActorQueue", "RaftActors"),
         released("ActorRelay", "RaftActors"),
         released("ActorDiary", "RaftActors"),
-        released("BankBackups", "RaftRuntime"),
+        released("BankBackups", "RaftActors"),
         released("Poll", "RaftNodes"),
         // Runs optimized.
         program("LongRuns", ["RaftServiceSimulation", "RaftKeyValueSimulation"], path: "Tests/Programs/LongRuns"),
@@ -308,7 +297,7 @@ if buildsCompatibility {
             packageAccess: false
         ),
         .executableTarget(
-            name: "RestartCampaign", dependencies: ["RaftRuntime"], path: "Tests/Programs/RestartCampaign",
+            name: "RestartCampaign", dependencies: ["RaftActors"], path: "Tests/Programs/RestartCampaign",
             packageAccess: false),
     ]
     // Opens the recorded data, with the launchers of the other tests of processes.
@@ -444,7 +433,7 @@ func example(_ path: String, _ uses: [String]) -> Target {
 }
 
 /// Like a reader's package, it has the default settings and sees only what is public.
-func runtimeExample(_ path: String, _ product: Target.Dependency = "RaftRuntime") -> Target {
+func runtimeExample(_ path: String, _ product: Target.Dependency) -> Target {
     .executableTarget(
         name: name(ofExample: path), dependencies: [product], path: "Examples/\(path)", packageAccess: false)
 }

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 @main
 enum ActorBenchmark {

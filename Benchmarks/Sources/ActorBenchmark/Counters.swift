@@ -1,4 +1,4 @@
-internal import RaftRuntime
+internal import RaftActors
 
 // Counters in three styles: as actors, as an application with an enum, and as a bare state machine.
 

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// A single host with many actors, which its own program calls. With followers and a client, it would take minutes to fill.
 struct Crowd {

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Measures whether a message and a snapshot cost more in a group with ten times the watchers, timers or keys.
 ///

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Counts the instructions of a whole process with one host and one group. The difference between a short and a long run leaves
 /// out start and stop.

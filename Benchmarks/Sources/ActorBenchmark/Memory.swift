@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Measures by how much the resident memory of a running host grows with its actors, once snapshots have replaced their entries.
 struct Memory {

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Compares messages between actors with those of a client, and watches the hosts' memory. Each of three hosts has a process
 /// of its own, with mutual TLS and synced writes. Receivers are random, so 31 of 32 messages go to another group.

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Compares messages with raw commands of 16 bytes, on as many groups of three hosts, with mutual TLS and synced writes.
 struct Rate {

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Calls the counter example from a client, with each of three hosts in a process of its own, mutual TLS and synced writes.
 struct Remote {

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// The certificates and directories of up to three hosts and a client.
 struct Site {

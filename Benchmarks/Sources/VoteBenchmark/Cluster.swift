@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftNodes
 
 /// Three durable nodes in this process, started as the manual starts them.
 struct Cluster<Counter: VoteCounter> {

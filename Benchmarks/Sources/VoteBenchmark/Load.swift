@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftNodes
 
 /// Callers that each vote for their own name, one vote at a time.
 struct Load<Counter: VoteCounter> {

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import Foundation
-internal import RaftRuntime
+internal import RaftNodes
 
 /// The program `vote-benchmark`. It has the options and the output of the programs in the folder `Peers`.
 @main

@@ -1,4 +1,4 @@
-internal import RaftRuntime
+internal import RaftNodes
 
 /// A state machine that counts the votes for each name.
 ///

@@ -1,5 +1,4 @@
 import Raft
-import RaftCodable
 
 struct Counter: StateMachine, Codable {
     struct Add: ReplicatedCommand, Codable { var amount: Int }

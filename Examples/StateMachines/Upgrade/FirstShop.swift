@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 
 struct FirstShop: Application, Codable {
     enum Command: ReplicatedCommand, Codable { case buy(String) }

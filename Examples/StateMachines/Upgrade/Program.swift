@@ -1,5 +1,5 @@
 import Foundation
-import RaftRuntime
+import RaftNodes
 
 /// Both versions of docs/library/change-your-program.md. With the certificates of `raft dev`, or those in `CERTIFICATES`:
 ///

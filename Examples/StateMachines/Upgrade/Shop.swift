@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 
 struct Shop: Application, Codable {
     enum Command: ReplicatedCommand, Codable {

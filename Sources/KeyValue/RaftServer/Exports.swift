@@ -1,2 +1,2 @@
 // The settings for backups are those of every hosted node.
-@_exported public import RaftHosting
+@_exported public import RaftProcess

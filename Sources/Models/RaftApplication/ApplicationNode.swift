@@ -1,6 +1,5 @@
 package import Logging
 public import Raft
-public import RaftCodable
 
 /// One member of a cluster that runs an ``Application``. While it leads, it gives entries their time and fires the timers.
 ///

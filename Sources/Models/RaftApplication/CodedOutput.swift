@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// Makes `Void` or any `Codable` value a `ReplicatedOutput`.
 ///

@@ -1,3 +1,2 @@
 // An application is a `Codable` state machine.
 @_exported public import Raft
-@_exported public import RaftCodable

@@ -1,4 +1,4 @@
-package import RaftCodable
+package import Raft
 
 extension ReleaseOutline {
     /// The outline of an application, or of the actors that it holds.

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import RaftAdminTool
-internal import RaftHosting
+internal import RaftProcess
 
 /// The executable `raft-admin`.
 @main

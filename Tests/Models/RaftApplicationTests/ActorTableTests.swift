@@ -1,4 +1,4 @@
-import RaftCodable
+import Raft
 import TestSupport
 import Testing
 

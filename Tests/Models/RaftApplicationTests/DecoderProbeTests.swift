@@ -1,10 +1,9 @@
-import Raft
+@testable import Raft
 import RaftPlatform
 import Synchronization
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
 
 extension ShapeBuilder {
     static func shape(of type: Any.Type) -> StoredShape { DecoderProbe.examine { shape(of: type, $0) } }

@@ -1,7 +1,6 @@
-import RaftCodable
+@testable import Raft
 import Testing
 
-@testable import Raft
 @testable import RaftApplication
 
 private struct Payroll: ReplicatedActor {

@@ -1,7 +1,6 @@
-import Raft
+@testable import Raft
 
 @testable import RaftApplication
-@testable import RaftCodable
 
 // Writes notes as a leader of 0.8.0 does below cluster version 7, so that tests can replay them.
 

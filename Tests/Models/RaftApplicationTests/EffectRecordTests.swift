@@ -1,8 +1,7 @@
-import RaftCodable
+@testable import Raft
 import TestSupport
 import Testing
 
-@testable import Raft
 @testable import RaftApplication
 @testable import RaftSimulation
 

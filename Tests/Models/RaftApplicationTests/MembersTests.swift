@@ -1,6 +1,5 @@
 import Raft
 import RaftApplication
-import RaftCodable
 import Testing
 
 @testable import RaftSimulation

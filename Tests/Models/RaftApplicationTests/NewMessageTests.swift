@@ -1,7 +1,7 @@
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
+@testable import Raft
 
 private protocol Payload: Codable, Sendable {}
 

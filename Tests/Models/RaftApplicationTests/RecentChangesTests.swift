@@ -1,7 +1,7 @@
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
+@testable import Raft
 
 private struct Lamp: ReplicatedActor {
     static let kind = "lamp"

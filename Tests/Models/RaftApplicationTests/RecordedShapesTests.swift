@@ -1,8 +1,7 @@
-import Raft
+@testable import Raft
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
 
 private enum Status: Int, Codable { case open, paid }
 private enum Renumbered: Int, Codable { case draft, open, paid }

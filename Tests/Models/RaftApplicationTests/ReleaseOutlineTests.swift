@@ -2,7 +2,7 @@ import RaftSimulation
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
+@testable import Raft
 
 private struct OtherDefault: Quota { var left = 500 }
 private struct Renamed: Quota { var remaining = 100 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @testable import RaftApplication
-@testable import RaftCodable
+@testable import Raft
 
 /// Values of one type, which between them use all that it can store.
 private protocol Samples {

@@ -1,5 +1,5 @@
 import Foundation
-import RaftRuntime
+import RaftActors
 
 /// Three members that replicate a list of tokens.
 protocol Cluster: Sendable {

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 import Synchronization
 
 /// The actor `main` has the list. It sends each token to another actor, which requests an effect for it.

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 
 /// What the callers of one round were told.
 struct Ledger {

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 
 struct TokenList: StateMachine, Codable {
     struct Append: ReplicatedCommand, Codable {

@@ -1,5 +1,5 @@
 import Foundation
-import RaftRuntime
+import RaftActors
 
 /// The program of `.ci/campaigns/restarts`: `RestartCampaign SECONDS SEED PORT`, in a folder with certificates.
 ///

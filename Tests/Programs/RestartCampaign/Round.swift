@@ -1,5 +1,5 @@
 import Dispatch
-import RaftRuntime
+import RaftActors
 import Synchronization
 
 /// The life of one new cluster. Its members start and stop independently under load. Then all start once more, and

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Foundation
 import Raft
-import RaftHosting
+import RaftProcess
 import RaftStorage
 import RaftTransport
 import TestSupport

@@ -1,12 +1,11 @@
 import ArgumentParser
 import Foundation
 import RaftCommandLine
-import RaftEmbeddedNode
+@testable import RaftNodes
 import RaftStorage
 import TestSupport
 import Testing
 
-@testable import RaftNodes
 
 private struct Web: ParsableCommand {
     @Option var logLevel = "info"

@@ -1,5 +1,5 @@
 import InMemoryTracing
-import RaftActors
+@testable import RaftActors
 import RaftCommandLine
 import RaftTracing
 import TestSupport
@@ -7,9 +7,8 @@ import Testing
 import Tracing
 
 @testable import RaftApplication
-@testable import RaftEmbeddedNode
-@testable import RaftEmbedding
-@testable import RaftHosting
+@testable import RaftNodes
+@testable import RaftProcess
 
 private struct Runner: ReplicatedActor {
     static let kind = "runner"

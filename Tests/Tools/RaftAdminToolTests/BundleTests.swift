@@ -1,5 +1,5 @@
 import Foundation
-import RaftHosting
+import RaftProcess
 import RaftStorage
 import RaftTransport
 import TestSupport

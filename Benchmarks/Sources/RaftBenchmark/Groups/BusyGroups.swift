@@ -1,6 +1,6 @@
 internal import Benchmarking
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Writes to the groups of three hosts in this process.
 struct BusyGroups {

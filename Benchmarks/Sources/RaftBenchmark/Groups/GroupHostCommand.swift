@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import Benchmarking
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// One host of ``HostProcesses``. It answers each line on its standard input with a number.
 struct GroupHostCommand: AsyncParsableCommand {

@@ -1,4 +1,4 @@
-internal import RaftRuntime
+internal import RaftActors
 
 /// Where one of three hosts listens and keeps its files.
 struct HostPlace: Sendable {

@@ -1,5 +1,5 @@
 internal import Foundation
-internal import RaftRuntime
+internal import RaftActors
 
 /// Limits processes as a container does, without privileges: one that has used up its time is stopped until it has earned more.
 final class ProcessorLimit: Sendable {

@@ -1,6 +1,6 @@
 internal import Raft
 internal import RaftClient
-internal import RaftHosting
+internal import RaftProcess
 internal import RaftKeyValue
 internal import RaftKeyValueModel
 internal import RaftTransport

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 // Timers and effects are coded under the name of their kind, so that the fields of different kinds are compared apart.
 

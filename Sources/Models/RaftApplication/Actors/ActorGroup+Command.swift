@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 extension ActorGroup {
     /// A message and the actor that it is for, written as the CBOR list `[kind, id, name, message]`, or

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 extension ActorGroup {
     static func requiredVersion(of message: AddressedMessage) throws -> UInt32 {

@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// The ``Application`` that holds the actors of one Raft group. Hosts make their own. Give one to a `TestCluster` or a
 /// single node, and it holds all actors.

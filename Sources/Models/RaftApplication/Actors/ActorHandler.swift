@@ -1,4 +1,4 @@
-internal import RaftCodable
+internal import Raft
 
 /// What is known about one type of message, found once so that no message needs a cast or a search for a conformance.
 @usableFromInline

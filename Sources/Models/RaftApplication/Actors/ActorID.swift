@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// An id that is compared as bytes. Equal strings can have different bytes, and so belong to different groups.
 struct ActorID: Hashable, Comparable, Codable {

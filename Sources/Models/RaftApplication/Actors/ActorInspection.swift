@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// What an administrator or a host asks the leader of a group about its actors. It is sent as CBOR, and so is its answer.
 ///

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// Sees what each call of an actor has done on one replica. The hosts of `dev` have one for each replica.
 package protocol ActorObserver: AnyObject, Sendable {

@@ -1,4 +1,4 @@
-internal import RaftCodable
+internal import Raft
 
 /// A message that brings an actor the reply to one of its own: see ``ActorContext/send(_:to:reply:)``.
 ///

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// One actor, as an administrator sees it.
 package struct ActorReport: Codable, Equatable, Sendable {

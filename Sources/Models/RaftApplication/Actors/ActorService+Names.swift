@@ -1,5 +1,4 @@
 package import Raft
-package import RaftCodable
 
 // Finds a service's types by their stored names, for callers that have only text.
 

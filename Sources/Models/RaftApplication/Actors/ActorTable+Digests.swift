@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 extension ActorTable: Encodable {
     /// Writes a dictionary of the states by id. Digests and fingerprints get its hashes without it.

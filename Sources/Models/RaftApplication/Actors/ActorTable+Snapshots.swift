@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 internal import Synchronization
 
 extension ActorTable {

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 internal import Synchronization
 
 /// The actors of one kind in one group.

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// A message that a client sends, with the bytes of an ``ActorGroup/Command``. It is not generic, so it looks up no types.
 package struct ClientMessage: Sendable {

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// The CBOR before a message: see ``ActorGroup/Command``. A coder would take longer for it than for most messages.
 ///

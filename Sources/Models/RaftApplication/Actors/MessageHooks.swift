@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// The code for one type of message. It is inlinable, so the compiler specializes it in the module that declares the message.
 ///

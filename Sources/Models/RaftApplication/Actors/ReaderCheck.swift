@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// A message or a reply in an entry, which every replica has to decode.
 struct MessagePart {

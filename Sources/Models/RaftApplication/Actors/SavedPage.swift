@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// A part of a snapshot, the CBOR `{births, ids, states}`, and where each actor is in it.
 ///

@@ -1,4 +1,4 @@
-internal import RaftCodable
+internal import Raft
 
 /// An actor's message that was not applied, and never will be: see ``ReplicatedActor/undelivered(_:in:)``.
 ///

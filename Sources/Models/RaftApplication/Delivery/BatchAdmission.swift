@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 internal import Synchronization
 
 /// Checks arriving messages at the leader, so that only entries which every member can apply enter the log.

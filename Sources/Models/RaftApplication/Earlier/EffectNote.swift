@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// What a leader has added to the ids of finished effects while those were not logged, for a program that requests other effects
 /// for the same entries. An id is only a position, so such a program would forget the wrong effect and run the finished one

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 // The file `applied` can have the fingerprint of a state at an earlier version, and the next start must find the same one.
 

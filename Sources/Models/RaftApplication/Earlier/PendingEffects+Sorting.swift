@@ -1,4 +1,4 @@
-internal import RaftCodable
+internal import Raft
 
 // See `EarlierRules.sortsEffects`.
 

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 // The pending effects through `log.through` follow from the log alone. The
 // later ones are this replica's own, and do not run.

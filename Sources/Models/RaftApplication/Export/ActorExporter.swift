@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// Makes the pages of all exports on a host, on a thread that no call needs.
 ///

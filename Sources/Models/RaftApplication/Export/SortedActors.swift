@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// The actors of a table at one moment, in the order of their ids. Like a snapshot, it shares their memory with the table.
 ///

@@ -1,4 +1,4 @@
-internal import RaftCodable
+internal import Raft
 
 /// What ``Envelope/beginCommand(at:of:in:)`` has written before a command of the program.
 struct CommandFront {

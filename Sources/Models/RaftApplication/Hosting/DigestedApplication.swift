@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// All that the digest of an application covers.
 ///

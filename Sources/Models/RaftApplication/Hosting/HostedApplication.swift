@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// The state machine that holds an ``Application`` with its time, timers and effects. ``ApplicationNode`` hides it.
 public struct HostedApplication<Machine: Application>: StateMachine {

@@ -1,5 +1,4 @@
 public import Raft
-internal import RaftCodable
 
 /// The magic prefix of an application's commands and outputs; never the start of valid CBOR.
 enum Envelope {

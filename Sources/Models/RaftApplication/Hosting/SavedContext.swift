@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// What stands before the application's own bytes in a snapshot.
 ///

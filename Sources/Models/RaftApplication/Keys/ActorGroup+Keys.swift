@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// A caller's idempotency key. Its entry has the lifetime, because releases may differ in that.
 struct MessageKey: Sendable {

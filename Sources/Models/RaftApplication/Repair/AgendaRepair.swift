@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// What an operator does to the time or the timers of an application, as an entry says it.
 enum AgendaRepair: ReplicatedCommand, Codable {

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 /// The time, timers and effects of a leader at one moment, for an operator. A copy, so that commands need not wait while it
 /// is searched.

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// A command of any program, as its bytes.
 struct OpaqueCommand: ReplicatedCommand {

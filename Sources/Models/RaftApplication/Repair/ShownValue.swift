@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// A timer or an effect, as an operator sees it.
 struct ShownValue {

@@ -1,5 +1,4 @@
 package import Raft
-internal import RaftCodable
 
 // Names what an application was doing when it trapped. A name shows no values but an actor's id, because it is logged.
 

@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 extension HostedApplication {
     private static var sampledTimerCount: Int { 64 }

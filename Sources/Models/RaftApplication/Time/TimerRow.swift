@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// One timer that is set, as a value, as the bytes of a snapshot, or as both.
 ///

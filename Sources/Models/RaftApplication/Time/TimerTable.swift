@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// The timers of an application, in the order of their times and then in the order in which they were set.
 ///

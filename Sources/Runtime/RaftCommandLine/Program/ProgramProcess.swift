@@ -1,6 +1,6 @@
 package import Logging
 internal import Raft
-internal import RaftHosting
+internal import RaftProcess
 internal import RaftRouting
 internal import RaftStorage
 

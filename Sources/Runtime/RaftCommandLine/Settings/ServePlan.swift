@@ -1,5 +1,5 @@
 internal import Raft
-package import RaftHosting
+package import RaftProcess
 package import RaftStorage
 internal import RaftTransport
 

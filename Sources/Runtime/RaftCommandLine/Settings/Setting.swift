@@ -1,5 +1,5 @@
 internal import Raft
-internal import RaftHosting
+internal import RaftProcess
 package import RaftStorage
 
 /// One row of ``SettingTable``.

@@ -1,6 +1,6 @@
 internal import Logging
 internal import Raft
-internal import RaftHosting
+internal import RaftProcess
 package import RaftStorage
 internal import RaftTransport
 

@@ -1,6 +1,5 @@
 public import Raft
 public import RaftApplication
-internal import RaftCodable
 
 /// One version of your program, for a ``TestCluster`` that runs two.
 public struct TestRelease<Machine: StateMachine> {

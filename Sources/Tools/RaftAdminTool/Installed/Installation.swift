@@ -1,4 +1,4 @@
-internal import RaftHosting
+internal import RaftProcess
 internal import RaftPlatform
 internal import RaftStorage
 

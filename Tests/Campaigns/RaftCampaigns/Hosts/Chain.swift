@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftCodable
 
 /// The state machine of simulated groups: a count, and a hash of all commands so far.
 struct Chain: StateMachine, Codable, Sendable {

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 
 struct Cart: Application, Codable {
     enum Command: ReplicatedCommand, Codable { case add(String) }

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 import ServiceLifecycle
 
 func send(_ text: String, key: String) async throws {}

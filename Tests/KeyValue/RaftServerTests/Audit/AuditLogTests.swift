@@ -7,7 +7,7 @@ import RaftTransport
 import TestSupport
 import Testing
 
-@testable import RaftHosting
+@testable import RaftProcess
 @testable import RaftServer
 
 @Suite("The audit log", .live, .timeLimit(.minutes(20)))

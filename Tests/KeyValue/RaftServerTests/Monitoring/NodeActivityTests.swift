@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @testable import RaftEtcd
-@testable import RaftHosting
+@testable import RaftProcess
 
 @Suite("What a node reports about its work", .live, .timeLimit(.minutes(20)))
 struct NodeActivityTests {

@@ -4,7 +4,7 @@ import RaftKeyValue
 import TestSupport
 import Testing
 
-@testable import RaftHosting
+@testable import RaftProcess
 @testable import RaftServer
 
 @Suite("Metrics of keys, watches, memory and round trips")

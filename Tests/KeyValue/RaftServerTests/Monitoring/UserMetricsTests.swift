@@ -1,7 +1,7 @@
 import RaftKeyValue
 import Testing
 
-@testable import RaftHosting
+@testable import RaftProcess
 @testable import RaftServer
 
 @Suite("Metrics of users")

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 
 /// The accounts of one group.
 struct Accounts: StateMachine, Codable {

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 
 /// One host of a bank whose accounts are spread over 64 groups. The hosts 1 to 3 found them; others can get them by
 /// `raft group move`. It needs `ca.pem`, `peer-NUMBER.pem` and `peer-NUMBER-key.pem`.

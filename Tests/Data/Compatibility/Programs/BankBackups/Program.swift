@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftActors
 
 /// A host of the program `Bank` that takes no deposits, and makes backups in the folder `backups`. `Bank` is older than those.
 @main

@@ -1,4 +1,4 @@
-import RaftRuntime
+import RaftNodes
 
 /// A job queue with delayed jobs and visibility timeouts, and a notice for each finished job.
 struct Jobs: Application, Codable {

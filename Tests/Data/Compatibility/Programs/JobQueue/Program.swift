@@ -1,5 +1,5 @@
 import Foundation
-import RaftRuntime
+import RaftNodes
 
 /// With the certificates of `raft dev`, or those in the folder `CERTIFICATES`:
 ///

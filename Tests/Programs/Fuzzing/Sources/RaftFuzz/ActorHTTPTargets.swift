@@ -2,7 +2,7 @@ internal import Foundation
 internal import NIOCore
 internal import NIOEmbedded
 
-@testable internal import RaftEmbedding
+@testable internal import RaftActors
 
 /// What a host of actors reads from an HTTP client, up to the bytes that it would send to a group.
 enum ActorHTTPTargets {

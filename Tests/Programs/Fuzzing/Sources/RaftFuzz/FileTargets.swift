@@ -2,7 +2,7 @@ internal import Foundation
 internal import Raft
 internal import RaftSimulation
 
-@testable internal import RaftHosting
+@testable internal import RaftProcess
 @testable internal import RaftKeyValue
 @testable internal import RaftStorage
 

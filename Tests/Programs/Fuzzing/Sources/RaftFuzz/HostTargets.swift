@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftSimulation
 
-@testable internal import RaftEmbedding
+@testable internal import RaftActors
 @testable internal import RaftGroups
 @testable internal import RaftStorage
 @testable internal import RaftTransport

@@ -2,7 +2,6 @@ internal import Foundation
 
 @testable internal import Raft
 @testable internal import RaftApplication
-@testable internal import RaftCodable
 
 /// What a program with `Codable` types reads from clients, from its log and from snapshots.
 enum ProgramTargets {

@@ -1,0 +1,67 @@
+// `Mirror` cannot write, and a key path cannot be made from a name. So this file uses the type and the offset of each
+// stored property. Memory is accessed only as that type, and only for strong variables.
+
+/// A stored `var` of a struct or a class.
+struct StoredProperty<Root> {
+    let name: String
+    let type: Any.Type
+    /// False for `weak` and `unowned`. Such a property cannot be compared or set.
+    let isStrong: Bool
+    private let offset: Int
+
+    static var all: [StoredProperty] {
+        // A state machine can be restored without a node.
+        guard CompilerCheck.refusal == nil else { return [] }
+        return TypeField.all(of: Root.self).enumerated().filter(\.element.isVariable).map { index, field in
+            StoredProperty(
+                name: field.name, type: field.type, isStrong: field.isStrong,
+                offset: TypeField.offset(ofProperty: index, in: Root.self))
+        }
+    }
+
+    private func withAddress<Result>(in root: inout Root, _ body: (UnsafeMutableRawPointer) -> Result) -> Result {
+        precondition(isStrong, "a weak property has another layout than its type")
+        return withUnsafeMutablePointer(to: &root) { pointer in
+            let value = UnsafeMutableRawPointer(pointer)
+            return body((Root.self is AnyClass ? value.load(as: UnsafeMutableRawPointer.self) : value) + offset)
+        }
+    }
+
+    /// Whether the property is equal in both, or both have the same object, closure or bits. False if that is not known.
+    func isSame(_ a: Root, _ b: Root) -> Bool {
+        var (a, b) = (a, b)
+        return withAddress(in: &a) { a in withAddress(in: &b) { b in Self.isSame(type, a, b) } }
+    }
+
+    private static func isSame(_ type: Any.Type, _ a: UnsafeRawPointer, _ b: UnsafeRawPointer) -> Bool {
+        func areEqual<Value: Equatable>(_: Value.Type) -> Bool { a.load(as: Value.self) == b.load(as: Value.self) }
+        func areIdentical<Value>(_: Value.Type) -> Bool {
+            // The other bits of an empty optional may be anything.
+            let areNil = [a, b].map { ($0.load(as: Value.self) as? any OptionalValue)?.isNil == true }
+            if areNil.contains(true) { return !areNil.contains(false) }
+            let size = MemoryLayout<Value>.size
+            return UnsafeRawBufferPointer(start: a, count: size).elementsEqual(
+                UnsafeRawBufferPointer(start: b, count: size))
+        }
+        if let type = type as? any Equatable.Type { return areEqual(type) }
+        return _openExistential(type, do: areIdentical)
+    }
+
+    /// Returns a function that sets the property to the value that it has in `source` now.
+    func setter(toValueIn source: Root) -> (inout Root) -> Void {
+        func make<Value>(_: Value.Type) -> (inout Root) -> Void {
+            var source = source
+            let value = withAddress(in: &source) { $0.load(as: Value.self) }
+            return { root in withAddress(in: &root) { $0.assumingMemoryBound(to: Value.self).pointee = value } }
+        }
+        return _openExistential(type, do: make)
+    }
+}
+
+private protocol OptionalValue {
+    var isNil: Bool { get }
+}
+
+extension Optional: OptionalValue {
+    fileprivate var isNil: Bool { self == nil }
+}

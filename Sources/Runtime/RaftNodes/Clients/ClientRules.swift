@@ -1,0 +1,73 @@
+internal import RaftTransport
+
+/// Says which commands and queries a node accepts from a ``ClusterClient``, and from whom. What is not allowed is refused.
+///
+/// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call
+/// decides, on any thread, so give all members the same rules.
+///
+/// Replies in sessions are not private. If one client repeats another client's request, a plain state machine returns
+/// the stored reply, provided that the client may send commands. An application returns it only to the original caller.
+public struct ClientRules<Machine: StateMachine>: Sendable {
+    private(set) var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
+    /// By their names.
+    private(set) var queries: [String: AllowedQuery<Machine>] = [:]
+    private var types: [String: ObjectIdentifier] = [:]
+    /// A name that two types of query have.
+    private var ambiguousName: String?
+    /// Returns why a command must not enter the log, whoever sends it.
+    package var check: (@Sendable (_ group: String, Machine.Command) -> String?)?
+    /// Returns why a host refuses every call for a group of this name.
+    package var refusalOfGroup: (@Sendable (_ name: String) -> String?)?
+    /// For rules that the library has made, where the program lists its queries elsewhere.
+    package var remedyForUnknownQuery: String?
+    /// Nil unless the state machine holds actors.
+    package var actorCalls: (any CallList)?
+
+    /// Allows nothing.
+    public init() {}
+
+    package var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
+
+    package func validate() throws(RaftError) {
+        guard let name = ambiguousName else { return }
+        throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
+    }
+
+    /// Accepts the commands for which `isAllowed` returns true, given the identity in the caller's certificate.
+    public mutating func allowCommands(
+        if isAllowed: @escaping @Sendable (Machine.Command, Principal) -> Bool = { _, _ in true }
+    ) where Machine.Output: ReplicatedOutput {
+        allowCommands(inGroupIf: { isAllowed($1, $2) })
+    }
+
+    /// Like ``allowCommands(if:)``, for a host whose groups have different rules. On a single node the name is empty.
+    public mutating func allowCommands(
+        inGroupIf isAllowed: @escaping @Sendable (_ group: String, Machine.Command, Principal) -> Bool
+    ) where Machine.Output: ReplicatedOutput {
+        allowsCommand = isAllowed
+    }
+
+    /// Answers the queries of a type for which `isAllowed` returns true, given the identity in the caller's certificate.
+    public mutating func allow<Asked: Query>(
+        _ type: Asked.Type, if isAllowed: @escaping @Sendable (Asked, Principal) -> Bool = { _, _ in true }
+    ) where Asked.Machine == Machine {
+        allow(type, inGroupIf: { isAllowed($1, $2) })
+    }
+
+    /// Like ``allow(_:if:)``, for a host whose groups have different rules. On a single node the name is empty.
+    public mutating func allow<Asked: Query>(
+        _ type: Asked.Type, inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
+    ) where Asked.Machine == Machine {
+        allow(type, subject: { TrapSubject(query: $0, named: Asked.queryName) }, inGroupIf: isAllowed)
+    }
+
+    /// - Parameter subject: names an encoded query, for the case that it traps.
+    package mutating func allow<Asked: Query>(
+        _ type: Asked.Type, subject: @escaping @Sendable ([UInt8]) -> TrapSubject,
+        inGroupIf isAllowed: @escaping @Sendable (_ group: String, Asked, Principal) -> Bool
+    ) where Asked.Machine == Machine {
+        let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
+        if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
+        queries[type.queryName] = AllowedQuery(subject: subject, isAllowed)
+    }
+}

@@ -1,0 +1,145 @@
+internal import RaftProtocol
+internal import RaftTransport
+
+extension MachineCall {
+    func propose() throws(RPCStatus) {
+        guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
+        let (requests, forwards) = try commands()
+        observed?.begin { list in requests.map { list.position(ofCommand: $0.command) } }
+        try call.count(as: requests.count)
+        let (traps, responder) = (node.traps, responder)
+        let scope = BatchScope(count: requests.count, traps) { [caller] in
+            TrapSubject(requests[$0].command, of: Machine.Command.self).from(caller)
+        }
+        var (commands, refusals): ([EncodedCommand], [RPCStatus?]) = ([], [])
+        commands.reserveCapacity(requests.count)
+        refusals.reserveCapacity(requests.count)
+        let screen = service.screen(self)
+        var decoded: [Machine.Command]? = screen == nil ? nil : []
+        var buffer: [UInt8] = []
+        scope.run(refusingThrough: responder) {
+            for (position, request) in requests.enumerated() {
+                scope.enter(position)
+                do throws(RPCStatus) {
+                    // Decoding an oversized command can take so long that it counts as a hang.
+                    try node.check(commandBytes: request.command.count)
+                    if let held = traps?.refusal(of: request.command, for: Machine.self) {
+                        throw RPCStatus(held)
+                    }
+                    commands.append(try admit(request, noting: &decoded, buffer: &buffer))
+                    refusals.append(nil)
+                } catch {
+                    refusals.append(error)
+                }
+            }
+        }
+        var options = ProposalOptions(call, forwards: forwards)
+        options.trace = observed?.trace
+        let batch = AdmittedBatch(commands: commands, refusals: refusals)
+        guard let screen, let decoded else { return propose(batch, options, outputs, scope) }
+        screen(decoded, batch.commands.map(\.session)) { [self, options] result in
+            switch result {
+            case .failure(let error): responder.fail(RPCStatus(error))
+            case .success(let further):
+                loop.post(Block { [self] in propose(batch.refusing(further), options, outputs, scope) })
+            }
+        }
+    }
+
+    private func propose(
+        _ batch: AdmittedBatch, _ options: ProposalOptions, _ outputs: OutputCodec<Machine.Output>, _ scope: BatchScope
+    ) {
+        node.propose(batch.commands, for: caller, options: options, encode: outputs.encode) {
+            [refusals = batch.refusals, responder, loop] replies in
+            // Stored replies need none of the program's code, and so no other thread.
+            if replies.allSatisfy({ if case .stored = $0 { true } else { false } }) {
+                return responder.respond(replies, besides: refusals, scope)
+            }
+            loop.post(
+                Block {
+                    scope.run(refusingThrough: nil) {
+                        responder.respond(replies, besides: refusals, scope)
+                    }
+                })
+        }
+    }
+
+    private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool) {
+        guard call.method.id == ClientMethods.proposeBatch.id else {
+            let request = try ProposeRequest(decoding: call.request)
+            let command = ReceivedCommand(command: ([0] + request.command).dropFirst(), session: request.session)
+            return ([command], request.forwards)
+        }
+        let batch = try ProposeBatchRequest(decoding: call.request)
+        return (zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }, false)
+    }
+
+    /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
+    private func admit(_ request: ReceivedCommand, noting decoded: inout [Machine.Command]?, buffer: inout [UInt8])
+        throws(RPCStatus) -> EncodedCommand
+    {
+        let command = try decode(command: request.command)
+        if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
+        guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
+            throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
+        }
+        if let refusal = node.admissionRefusal(of: command) { throw RPCStatus(refusal) }
+        let encoded = EncodedCommand(
+            slice: try encode(command, decodedFrom: request.command, in: &buffer),
+            requiredVersion: command.requiredVersion,
+            session: request.session)
+        decoded?.append(command)
+        return encoded
+    }
+
+    /// A client's own bytes must not enter the log. A decoder may accept what the encoder refuses, ignore a part that
+    /// another release would read, or fill in a missing part differently on each member.
+    ///
+    /// - Parameter bytes: is used again for the next command if the client has encoded this one as the node does.
+    private func encode(
+        _ command: Machine.Command, decodedFrom given: ArraySlice<UInt8>, in bytes: inout [UInt8]
+    ) throws(RPCStatus) -> ArraySlice<UInt8> {
+        bytes.removeAll(keepingCapacity: true)
+        bytes.reserveCapacity(given.count + 32)
+        command.encode(into: &bytes)
+        guard bytes[...] != given else { return given }
+        defer { bytes = [] }
+        guard !command.isCertainlyDecodable else { return bytes[...] }
+        do { _ = try Machine.Command(decoding: ([0] + bytes).dropFirst()) } catch {
+            throw RPCStatus(
+                refusing: RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count).message)
+        }
+        return bytes[...]
+    }
+}
+
+private struct ReceivedCommand {
+    /// As in the log, a program's decoder gets a slice that does not begin at index 0.
+    let command: ArraySlice<UInt8>
+    let session: SessionRequest?
+}
+
+extension Responder {
+    /// - Parameter refusals: for each command of the batch; nil for those that have a reply.
+    fileprivate func respond(_ replies: [EncodedReply], besides refusals: [RPCStatus?], _ scope: BatchScope) {
+        var next = 0
+        respond(count: refusals.count) { position in
+            if let refusal = refusals[position] { return .failure(refusal) }
+            defer { next += 1 }
+            scope.enter(position)
+            return replies[next].bytesForClient.mapError { RPCStatus($0) }
+        }
+    }
+}
+
+extension EncodedReply {
+    fileprivate var bytesForClient: Result<ArraySlice<UInt8>, RaftError> {
+        let result = bytes
+        guard case .success(let bytes) = result, bytes.count > Responder.maximumResultBytes else { return result }
+        return .failure(
+            RaftError(
+                .replyDropped,
+                "the command was applied, but its output has \(bytes.count) bytes, the limit is \(Responder.maximumResultBytes); return less",
+                outcome: .unknown))
+    }
+}

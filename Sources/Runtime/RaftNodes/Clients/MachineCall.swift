@@ -1,0 +1,87 @@
+internal import RaftProcess
+internal import RaftTransport
+
+/// One call of a ``MachineService``, with the node that serves it. A single command or query is served as a batch of
+/// one.
+package final class MachineCall<Machine: StateMachine>: Sendable {
+    package let call: ServerCall
+    package let node: any ServingNode<Machine>
+    package let group: String
+    package let service: MachineService<Machine>
+    package let loop: any Loop
+    let observed: ObservedCall?
+
+    package init(
+        call: ServerCall, node: any ServingNode<Machine>, group: String, service: MachineService<Machine>,
+        loop: any Loop
+    ) {
+        self.call = call
+        self.node = node
+        self.group = group
+        self.service = service
+        self.loop = loop
+        observed = service.monitor?.observe(call)
+    }
+
+    /// Runs `body`, and fails the call with its error.
+    package func failing(_ body: () throws -> Void) {
+        do { try body() } catch { responder.fail(RPCStatus(ending: error)) }
+    }
+
+    package var caller: String? { service.isForHosts ? nil : call.principal.uri }
+    var acceptsCommands: Bool { service.isForHosts || service.rules.allowsCommand != nil }
+    var responder: Responder { Responder(call: call, kept: service.kept, observed: observed) }
+
+    func serveSession() throws(RPCStatus) {
+        guard acceptsCommands, service.outputs != nil else { throw denial("send commands") }
+        try node.serveSession(call)
+    }
+
+    package func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
+        do { return try body() } catch {
+            throw RPCStatus(
+                refusing:
+                    "\(Machine.self) cannot read the \(what): \(error); is the client of another program or version?")
+        }
+    }
+
+    /// Decodes a command. During a rollout, the refusal of one that another host knows is not final.
+    func decode(command bytes: ArraySlice<UInt8>) throws(RPCStatus) -> Machine.Command {
+        do { return try reading("command") { try Machine.Command(decoding: bytes) } } catch {
+            guard let subject = node.outlineSubject(ofCommand: bytes) else { throw error }
+            throw node.refusal(ofUndecodable: subject, otherwise: error)
+        }
+    }
+
+    /// The same for a query.
+    func decode<Asked: Query>(_: Asked.Type, from bytes: [UInt8]) throws(RPCStatus) -> Asked {
+        do { return try reading("query") { try CodedValue.message(Asked.self, from: bytes, isStrict: true) } } catch {
+            throw node.refusal(ofUndecodable: nil, otherwise: error)
+        }
+    }
+
+    /// - Parameter detail: only for the audit log.
+    func denial(_ action: String, detail: String? = nil) -> RPCStatus {
+        let action = group.isEmpty ? action : "\(action) in group \(group)"
+        service.audit.recordRefusal(of: call.principal, "may not \(action)" + (detail.map { ": \($0)" } ?? ""))
+        return RPCStatus(RaftError(.notAuthorized, "\(call.principal) may not \(action)"))
+    }
+}
+
+extension RPCStatus {
+    init(ending error: any Error) { self = error as? RPCStatus ?? RPCStatus(refusing: "\(error)") }
+}
+
+extension ServingNode {
+    package var traps: ReplicaTraps? { raft.traps }
+    func check(commandBytes count: Int) throws(RPCStatus) {
+        do throws(RaftError) { try raft.check(payloadBytes: count) } catch { throw RPCStatus(error) }
+    }
+    /// See `ReaderRules.refusal(ofUndecodable:version:because:)`.
+    func refusal(ofUndecodable subject: String?, otherwise final: RPCStatus) -> RPCStatus {
+        let refusal = raft.settings.messageReaders?.rules.refusal(
+            ofUndecodable: subject, version: raft.withStatus { $0.applicationVersion }, because: final.message)
+        return refusal.map { RPCStatus($0) } ?? final
+    }
+    fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }
+}

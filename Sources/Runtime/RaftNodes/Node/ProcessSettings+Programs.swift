@@ -1,0 +1,60 @@
+internal import RaftPlatform
+internal import RaftProcess
+package import RaftStorage
+internal import RaftTransport
+
+// Converts the arguments of `withRaftNode` and its relatives.
+
+extension ProcessSettings {
+    package init(
+        node id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers,
+        _ options: NodeOptions<some StateMachine>, _ configure: (inout Configuration) -> Void
+    ) throws(RaftError) {
+        try self.init(.program, id, directory: directory, listen: listen, tls: tls, options, configure)
+        (origin, self.members) = (members.origin, try members.configuration)
+        adopt(nodeOptions: options)
+    }
+
+    /// Takes the options that only a single node has.
+    package mutating func adopt(nodeOptions options: NodeOptions<some StateMachine>) {
+        rejoins = options.rejoins
+        maximumRejoinCount = options.maximumRejoinCount
+        changesProcess = options.changesProcess
+    }
+
+    /// Takes the cluster's name from the certificate, and applies the environment and then a program's changes.
+    package init(
+        _ kind: NodeStart.Starter, _ id: NodeID, directory: String, listen: String, tls: TLSFiles,
+        _ options: some ServingOptions, _ configure: (inout Configuration) -> Void
+    ) throws(RaftError) {
+        let principal = try TLSContext(tls.beside(options.peerListener)).principal
+        let cluster = principal.cluster
+        guard principal.role == .peer, principal.node == id else {
+            throw RaftError(
+                .transport,
+                "\(tls.certificate) names \(principal), and this is node \(id); give it the certificate of raft://\(cluster)/peer/\(id), or correct the id"
+            )
+        }
+        self.init(
+            kind, kind == .host ? Configuration(onHost: id, cluster: cluster) : Configuration(id: id, cluster: cluster))
+        (self.directory, self.listen, self.tls) = (directory, listen, tls)
+        adopt(options)
+        resolvePaths()
+        node.raisesClusterVersion = !Configuration.holdsVersion(
+            getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })
+        configure(&node)
+        guard node.id == id, node.cluster == cluster else {
+            throw RaftError(
+                .invalidConfiguration,
+                "configure changed the node to \(node.id) of cluster \(node.cluster); the certificate says \(principal), so leave id and cluster as they are"
+            )
+        }
+    }
+}
+
+extension Configuration {
+    /// Whether this value of `RAFT_HOLD_CLUSTER_VERSION` holds. An unclear one does, because raising cannot be undone.
+    static func holdsVersion(_ value: String?) -> Bool {
+        !["", "0", "false", "no", "off"].contains((value ?? "").lowercased().filter { $0.isLetter || $0.isNumber })
+    }
+}

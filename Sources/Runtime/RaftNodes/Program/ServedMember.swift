@@ -1,0 +1,60 @@
+internal import ArgumentParser
+internal import RaftCommandLine
+internal import RaftProcess
+internal import RaftStorage
+
+/// A program's `serve` command.
+enum ServedMember<Program: NodeProgram>: ServedProcess {
+    static var kind: NodeStart.Starter { .program }
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "serve", abstract: "Run one node until SIGTERM or SIGINT.", discussion: ProgramProcess.help)
+    }
+
+    static func run(_ values: SettingValues) async throws {
+        let plan = try NodePlan(values, defaults: Program.configure)
+        var settings = plan.serve.process
+        settings.endsAfterHang = true
+        let process = ProgramProcess(plan.serve, bootstrapLogging: Program.bootstrapLogging)
+        try await process.run {
+            if plan.isWitness {
+                try await serve(process, settings, ClientRules(), machine: { WitnessMachine() }, work: { _ in })
+            } else {
+                try await serve(
+                    process, settings, plan.clients, machine: { Program() }, work: { try await Program.run(on: $0) })
+            }
+        }
+    }
+
+    private static func serve<Machine>(
+        _ process: ProgramProcess, _ settings: ProcessSettings, _ clients: ClientRules<Machine>,
+        machine: @escaping @Sendable () -> sending Machine,
+        work: @escaping @Sendable (RaftNode<Machine>) async throws -> Void
+    ) async throws {
+        let durable = try await process.start {
+            try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine(), clients, logger: process.logger)
+        }
+        try await durable.run { node in
+            let served = ProgramProcess.Served {
+                try await work(node)
+            } reload: { cause in
+                durable.reload(cause)
+            } untilReady: { timeout in
+                try await describeLeader(of: node, within: timeout)
+            } onOverdue: {
+                // Only a new process can replace a node that has ended. One that still runs will probably be killed.
+                if node.status.role == .stopped { Console.leave(1) }
+                node.leadership.transfer(to: nil) { _ in }
+            }
+            try await process.serve(served)
+        }
+    }
+
+    private static func describeLeader(of node: RaftNode<some StateMachine>, within timeout: Duration) async throws
+        -> String
+    {
+        do { return "node \(try await node.untilLeader(within: timeout).id) leads" } catch {
+            throw RaftError(error.code, node.status.noLeaderReason ?? "this node knows no leader")
+        }
+    }
+}

@@ -1,2 +1,0 @@
-// One import is enough for a program.
-@_exported public import RaftEmbedding

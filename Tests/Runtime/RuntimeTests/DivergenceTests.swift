@@ -1,0 +1,66 @@
+import Foundation
+import NIOCore
+import NIOPosix
+import RaftActors
+import TestSupport
+import Testing
+
+/// Goes wrong on one member.
+private struct Tickets: Application, Codable {
+    struct Buy: ReplicatedCommand, Codable { var goesWrong = false }
+    private enum CodingKeys: CodingKey { case sold }
+    var sold: Set<UUID> = []
+    var isFaulty = false
+
+    mutating func apply(_ buy: Buy, in context: inout Context) -> UUID? {
+        if buy.goesWrong, isFaulty { context.setTimer(1, after: .seconds(86_400)) }
+        return sold.insert(UUID(uuid: context.random.uuid())).memberAfterInsert
+    }
+    mutating func fire(_ timer: Int, in context: inout Context) {}
+}
+
+@Suite("Embedded nodes compare a Codable state", .live, .timeLimit(.minutes(20)))
+struct DivergenceTests {
+    @Test("A member with another timer is reported, and keeps serving")
+    func reported() async throws {
+        let lab = try RuntimeLab(nodes: 1...3)
+        // No other test uses this address, so its ports stay free.
+        let host = LoopbackRange.preferring("127.0.0.63")
+        var (members, channels): ([NodeID: String], [any NIOCore.Channel]) = ([:], [])
+        for id in [1, 2, 3] as [NodeID] {
+            let bootstrap = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            channels.append(try await bootstrap.bind(host: host, port: 0).get())
+            members[id] = "\(host):\(channels.last?.localAddress?.port ?? 0)"
+        }
+        for channel in channels { try await channel.close() }
+        var options = NodeOptions<Tickets>()
+        options.clients.allowCommands()
+        try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
+            .write(certificate: lab.files(9).certificate, key: lab.files(9).key)
+        try await withThrowingTaskGroup { group in
+            var nodes: [ApplicationNode<Tickets>] = []
+            for id in members.keys.sorted() {
+                let service = try await ApplicationService(
+                    id: id, directory: lab.data(id), application: Tickets(isFaulty: id == 3), listen: members[id]!,
+                    tls: lab.files(id), members: members, options: options, logger: lab.logger)
+                nodes.append(service.node)
+                group.addTask { try await service.run() }
+            }
+            defer { group.cancelAll() }
+            func until(_ condition: (NodeStatus) -> Bool) async throws {
+                while !nodes.contains(where: { condition($0.status) }) { try await Task.sleep(for: .milliseconds(20)) }
+            }
+            let client = try ClusterClient<Tickets>(endpoints: Array(members.values), tls: lab.files(9))
+            let ticket = try #require(try await client.propose(.init(), timeout: .seconds(300)))
+            let index = try await nodes[2].until(.local) { $0.sold.contains(ticket) }
+            try await until { $0.comparedIndex >= index }
+            #expect(nodes.allSatisfy { $0.status.differingMembers.isEmpty })
+
+            try await client.propose(.init(goesWrong: true), timeout: .seconds(300))
+            try await until { $0.differingMembers == [3] }
+            try await until { _ in lab.warnings.withLock { $0.contains { $0.contains("TestCluster names") } } }
+            #expect(try await nodes[2].read(.local) { $0.sold.count } == 2)
+            await client.close()
+        }
+    }
+}
