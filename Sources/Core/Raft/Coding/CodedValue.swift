@@ -57,6 +57,6 @@ package enum CodedValue {
 
     /// What an error of these functions says, with the place in the value.
     package static func reason(_ error: any Error) -> String {
-        (error as? RaftError)?.message ?? RaftCodable.text(of: error)
+        (error as? RaftError)?.message ?? Raft.text(of: error)
     }
 }

@@ -23,11 +23,12 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         return make(type)
     }
 
-    /// Also covers *plain* outputs, which declare nothing: `Void`, and with RaftCodable those that are `Codable`.
+    /// Also covers *plain* outputs, which declare nothing: `Void`, `Codable` values, and a `Result` of such values.
     package static var found: OutputCodec? {
         if let declared { return declared }
         if let codec = OutputCodec<Void>(append: { _, _ in }, decode: { _ in }) as? OutputCodec { return codec }
-        return (CodableOutputs.self as? any CodableOutputCoding.Type)?.codec(for: Output.self)
+        if let type = Output.self as? any Codable.Type { return cbor(type) as? OutputCodec }
+        return (Output.self as? any CodableResult.Type)?.codec as? OutputCodec
     }
 
     /// `Known` is `Output`. Casting the codec saves a cast of each value.
@@ -36,11 +37,38 @@ package struct OutputCodec<Output>: @unchecked Sendable {
     }
 }
 
-/// RaftCodable makes this type conform to ``CodableOutputCoding``. So a node finds the coder if the program has linked it,
-/// also on a member that never writes, and this module need not depend on it.
-package enum CodableOutputs {}
+private func cbor<Value: Codable>(_: Value.Type) -> Any {
+    OutputCodec<Value> { value, bytes in
+        write(value, as: .output, into: &bytes)
+    } decode: { bytes in
+        try read(Value.self, as: .output, from: bytes)
+    }
+}
 
-package protocol CodableOutputCoding {
-    /// Nil unless the type is `Codable`, or a `Result` of such types.
-    static func codec<Output>(for type: Output.Type) -> OutputCodec<Output>?
+private protocol CodableResult {
+    /// An `OutputCodec` of the result; nil if its value cannot be encoded.
+    static var codec: Any? { get }
+}
+
+/// A byte says which case it is, and its value follows.
+extension Result: CodableResult where Failure: Codable {
+    fileprivate static var codec: Any? {
+        guard let success = OutputCodec<Success>.found else { return nil }
+        return OutputCodec<Self> { result, bytes in
+            switch result {
+            case .success(let value):
+                bytes.append(0)
+                success.append(value, &bytes)
+            case .failure(let failure):
+                bytes.append(1)
+                write(failure, as: .output, into: &bytes)
+            }
+        } decode: { bytes in
+            switch bytes.first {
+            case 0: .success(try success.decode(bytes.dropFirst()))
+            case 1: .failure(try read(Failure.self, as: .output, from: bytes.dropFirst()))
+            default: throw RaftError(.corrupt, "\(bytes.count) bytes are no \(Self.self)")
+            }
+        }
+    }
 }
