@@ -71,7 +71,7 @@ struct Instructions {
                     try await add(rounds) { id in
                         let command = EnumCounters.Command.add(id: id, amount: 1)
                         return try await work == .enumCase
-                            ? client.propose(command, timeout: .seconds(60))
+                            ? client.write(command, timeout: .seconds(60))
                             : node.propose(command, options: .init(forwarding: .toLeader()))
                     }
                 })

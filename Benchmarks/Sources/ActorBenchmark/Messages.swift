@@ -83,7 +83,7 @@ struct Messages {
             try process.run()
             hosts.append((process, input))
         }
-        var options = Client.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(120)
         let (endpoints, processes) = (Array(site.hosts(3).values), hosts.map(\.process.processIdentifier))
         try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) {
@@ -135,7 +135,7 @@ struct Messages {
         report(many / own, digits: 2, "times as much as a client's")
 
         let total = try await sum(ofTasks: Self.stationCount) {
-            try await client.actor(Station.self, "\($0)").read(Total())
+            try await client.actor(Station.self, "\($0)").query(Total())
         }
         guard total == hopCount else { throw Failure("the stations have counted \(total) of \(hopCount) messages") }
     }
@@ -162,7 +162,7 @@ struct Messages {
             return 0
         }
         let deadline = ContinuousClock.now + .seconds(3600)
-        while case let arrived = try await client.actor(Station.self, goal).read(Total()), arrived < chainCount {
+        while case let arrived = try await client.actor(Station.self, goal).query(Total()), arrived < chainCount {
             guard .now < deadline else { throw Failure("\(arrived) of \(chainCount) chains have ended in an hour") }
             try await Task.sleep(for: .milliseconds(100))
         }

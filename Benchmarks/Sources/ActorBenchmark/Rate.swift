@@ -23,7 +23,7 @@ struct Rate {
             }
             let clients = ids.indices.map { hosts[$0 % 3].client(of: names[$0 % names.count]) }
             let direct = try await rate { try await leaders[$0 % leaders.count].propose(.init()) }
-            return (direct, try await rate { try await clients[$0].propose(.init(), timeout: .seconds(60)) })
+            return (direct, try await rate { try await clients[$0].write(.init(), timeout: .seconds(60)) })
         }
         report(typed, "messages a second: from any host, applied once")
         report(routed, "raw commands a second: from any host, applied once")

@@ -69,7 +69,7 @@ struct Remote {
     }
 
     private func run(_ loads: [Load], for duration: Duration) async throws {
-        var options = ActorClient<Service>.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(60)
         let endpoints = Array(site.hosts(3).values)
         try await withActorClient(Service.self, endpoints: endpoints, tls: site.clientTLS, options: options) { client in

@@ -46,7 +46,7 @@ enum Bank: ActorProgram {
 
         func run() async throws {
             try await withActorClient(Bank.self) { bank in
-                print(try await bank.actor(Account.self, account).read(Account.Balance()))
+                print(try await bank.actor(Account.self, account).query(Account.Balance()))
             }
         }
     }

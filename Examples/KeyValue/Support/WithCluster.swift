@@ -46,9 +46,8 @@ package func withCluster(_ body: (KeyValueClient) async throws -> Void) async th
 private func withClient(_ context: ClusterContext, _ body: (KeyValueClient) async throws -> Void) async throws {
     let tls = try TLSContext(
         certificate: context.client.certificate, key: context.client.key, ca: context.ca)
-    var options = KeyValueClient.Options()
+    var options = RaftClientOptions()
     options.timeout = .seconds(20)
-    options.usesSessions = true  // if an answer is lost, the write is repeated but applied only once
     let client = KeyValueClient(
         endpoints: context.endpoints, tls: tls, group: MultiThreadedEventLoopGroup.singleton, options: options)
     let result: Result<Void, any Error>

@@ -34,7 +34,7 @@ struct Program {
                     words[1], configure: { $0.applicationVersion = 2 }, machine: { Shop() })
                 try say("\(replay.state), compared at \(replay.comparedEntry?.description ?? "no entry")")
             case ("buy", 1): try await call(FirstShop.self, buy)
-            case ("reserve", 2): try await call(Shop.self) { try await $0.propose(.reserve(words[1])) }
+            case ("reserve", 2): try await call(Shop.self) { try await $0.write(.reserve(words[1])) }
             default: throw usage
             }
         } catch {
@@ -68,7 +68,7 @@ struct Program {
 
     static func buy(_ shop: ClusterClient<FirstShop>) async throws {
         for order in 1... {
-            try say("bought \(order) as \(try await shop.propose(.buy("\(order)"), timeout: .seconds(120)))")
+            try say("bought \(order) as \(try await shop.write(.buy("\(order)"), timeout: .seconds(120)))")
             try await Task.sleep(for: .milliseconds(10))
         }
     }

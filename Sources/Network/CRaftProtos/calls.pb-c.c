@@ -1881,7 +1881,7 @@ const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
   (ProtobufCMessageInit) raft__client__v1__error_detail__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_descriptors[3] =
+static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_descriptors[4] =
 {
   {
     "command",
@@ -1908,6 +1908,18 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_d
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "wants_id",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeRequest, wants_id),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "forward",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -1922,14 +1934,15 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_d
 };
 static const unsigned raft__client__v1__propose_request__field_indices_by_name[] = {
   0,   /* field[0] = command */
-  2,   /* field[2] = forward */
+  3,   /* field[3] = forward */
   1,   /* field[1] = session */
+  2,   /* field[2] = wants_id */
 };
 static const ProtobufCIntRange raft__client__v1__propose_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 2 },
-  { 0, 3 }
+  { 11, 3 },
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor =
 {
@@ -1939,14 +1952,14 @@ const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor =
   "Raft__Client__V1__ProposeRequest",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ProposeRequest),
-  3,
+  4,
   raft__client__v1__propose_request__field_descriptors,
   raft__client__v1__propose_request__field_indices_by_name,
   2,  raft__client__v1__propose_request__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__propose_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__propose_response__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__client__v1__propose_response__field_descriptors[3] =
 {
   {
     "output",
@@ -1960,14 +1973,40 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_response__field_
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "term",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeResponse, term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "index",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeResponse, index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__propose_response__field_indices_by_name[] = {
+  2,   /* field[2] = index */
   0,   /* field[0] = output */
+  1,   /* field[1] = term */
 };
 static const ProtobufCIntRange raft__client__v1__propose_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor =
 {
@@ -1977,7 +2016,7 @@ const ProtobufCMessageDescriptor raft__client__v1__propose_response__descriptor 
   "Raft__Client__V1__ProposeResponse",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ProposeResponse),
-  1,
+  3,
   raft__client__v1__propose_response__field_descriptors,
   raft__client__v1__propose_response__field_indices_by_name,
   1,  raft__client__v1__propose_response__number_ranges,
@@ -2125,7 +2164,7 @@ const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor =
   (ProtobufCMessageInit) raft__client__v1__ask_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__field_descriptors[2] =
+static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__field_descriptors[3] =
 {
   {
     "commands",
@@ -2151,15 +2190,28 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__f
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "wants_ids",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeBatchRequest, wants_ids),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__propose_batch_request__field_indices_by_name[] = {
   0,   /* field[0] = commands */
   1,   /* field[1] = sessions */
+  2,   /* field[2] = wants_ids */
 };
 static const ProtobufCIntRange raft__client__v1__propose_batch_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descriptor =
 {
@@ -2169,7 +2221,7 @@ const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descri
   "Raft__Client__V1__ProposeBatchRequest",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ProposeBatchRequest),
-  2,
+  3,
   raft__client__v1__propose_batch_request__field_descriptors,
   raft__client__v1__propose_batch_request__field_indices_by_name,
   1,  raft__client__v1__propose_batch_request__number_ranges,
@@ -2304,7 +2356,7 @@ const ProtobufCMessageDescriptor raft__client__v1__write_batch_request__descript
   (ProtobufCMessageInit) raft__client__v1__write_batch_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__batch_response__field_descriptors[3] =
+static const ProtobufCFieldDescriptor raft__client__v1__batch_response__field_descriptors[4] =
 {
   {
     "values",
@@ -2342,16 +2394,29 @@ static const ProtobufCFieldDescriptor raft__client__v1__batch_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "ids",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_UINT64,
+    offsetof(Raft__Client__V1__BatchResponse, n_ids),
+    offsetof(Raft__Client__V1__BatchResponse, ids),
+    NULL,
+    NULL,
+    0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__batch_response__field_indices_by_name[] = {
   1,   /* field[1] = failures */
+  3,   /* field[3] = ids */
   2,   /* field[2] = rest */
   0,   /* field[0] = values */
 };
 static const ProtobufCIntRange raft__client__v1__batch_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__batch_response__descriptor =
 {
@@ -2361,7 +2426,7 @@ const ProtobufCMessageDescriptor raft__client__v1__batch_response__descriptor =
   "Raft__Client__V1__BatchResponse",
   "raft.client.v1",
   sizeof(Raft__Client__V1__BatchResponse),
-  3,
+  4,
   raft__client__v1__batch_response__field_descriptors,
   raft__client__v1__batch_response__field_indices_by_name,
   1,  raft__client__v1__batch_response__number_ranges,

@@ -15,6 +15,8 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         /// No leader was found, or no node could be reached, before the deadline; or the disks of all voters are full.
         /// The call had no effect.
         public static let unavailable = Code("unavailable")
+        /// The cluster has answered `until`, but no answer has met the condition in time.
+        public static let deadlineExceeded = Code("deadlineExceeded")
         /// The write was sent, but its result did not arrive. It may have been applied, or may still be. Check before
         /// you repeat it.
         public static let outcomeUnknown = Code("outcomeUnknown")

@@ -115,7 +115,7 @@ final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
             latency: 1_000...20_000,
             seed: random.next())
         self.runState!.loops.append(loop)
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(2)
         options.spreadsReads = runState.profile.spreadsReads
         options.forwardsWrites = runState.profile.forwardsWrites

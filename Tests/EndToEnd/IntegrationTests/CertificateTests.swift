@@ -66,7 +66,7 @@ struct CertificateTests {
             TLSFiles(
                 certificate: cluster.file("\(name).pem"), key: cluster.file("\(name)-key.pem"),
                 ca: cluster.file("ca.pem"), crl: cluster.file("crl.pem")))
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(30)
         options.connectTimeout = options.timeout
         let client = KeyValueClient(

@@ -153,7 +153,8 @@ final class FakeCluster: Connector, ClientClock {
         _ endpoints: [String] = ["a", "b", "c"], timeout: Duration = .seconds(5), spreadsReads: Bool = false,
         forwardsWrites: Bool = false
     ) -> KeyValueClient {
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
+        options.usesSessions = false
         options.spreadsReads = spreadsReads
         options.forwardsWrites = forwardsWrites
         options.timeout = timeout

@@ -14,9 +14,8 @@ struct SessionTests {
     static let done = PutResult(revision: 7, previousRevision: nil).encoded()
 
     private func client(_ endpoints: [String] = ["a", "b"], timeout: Duration = .seconds(5)) -> KeyValueClient {
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.timeout = timeout
-        options.usesSessions = true
         return KeyValueClient(
             CallRouter(endpoints: endpoints, connector: cluster, options: options, clock: cluster, random: { 0.5 }))
     }

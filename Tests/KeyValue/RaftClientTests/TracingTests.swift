@@ -25,7 +25,8 @@ struct TracingTests {
     private let received = Locked<[(request: [UInt8], span: TraceContext?)]>([])
 
     private func client() -> KeyValueClient {
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
+        options.usesSessions = false
         options.tracer = tracer
         return KeyValueClient(
             CallRouter(endpoints: ["a", "b"], connector: cluster, options: options, clock: cluster, random: { 0.5 }))

@@ -148,7 +148,7 @@ struct WriteLaneTests {
         ] as [Result<[UInt8], RPCStatus>])
     func lost(answer: Result<[UInt8], RPCStatus>) async throws {
         let attempt = try await batch(of: client())
-        #expect(attempt.timeout == .seconds(5) && !attempt.endsInDoubt)
+        #expect(attempt.timeout == .seconds(10) && !attempt.endsInDoubt)
         attempt.answer(answer)
         #expect(try await ends() == Array(repeating: "outcomeUnknown", count: 3))
         #expect(node.alone.withLock { $0.isEmpty } && node.turn().isEmpty)

@@ -29,6 +29,25 @@ struct BatchMessageTests {
         #expect(try InGroupRequest(decoding: bytes) == envelope)
     }
 
+    @Test("The ids of entries are asked for and named in fields of their own")
+    func ids() throws {
+        let id = LogID(term: 2, index: 9)
+        let single = ProposeRequest(command: [1], session: nil, forwards: false, wantsID: true)
+        #expect(single.encoded() == [10, 1, 1, 24, 1])
+        #expect(try ProposeRequest(decoding: single.encoded()) == single)
+        #expect(ProposeResponse(output: [1], id: id).encoded() == [10, 1, 1, 16, 2, 24, 9])
+        #expect(try ProposeResponse(decoding: [10, 1, 1, 16, 2, 24, 9]).id == id)
+        #expect(try ProposeResponse(decoding: [10, 1, 1]).id == nil)
+
+        let commands = ProposeBatchRequest(commands: [[1]], sessions: [number], wantsIDs: true)
+        #expect(commands.encoded() == [10, 1, 1, 18, 3, 7, 5, 4, 24, 1])
+        #expect(try ProposeBatchRequest(decoding: commands.encoded()) == commands)
+        let results = BatchResponse(results: [.success([1]), .success([])], ids: [id, nil])
+        #expect(results.encoded() == [10, 1, 1, 10, 0, 34, 4, 2, 9, 0, 0])
+        #expect(try BatchResponse(decoding: results.encoded()) == results)
+        #expect(throws: RPCStatus.self) { try BatchResponse(decoding: [10, 1, 1, 34, 1, 2]) }
+    }
+
     @Test("No decoded command begins at index 0, as in the log")
     func slices() throws {
         let bytes = ProposeBatchRequest(commands: [[1], [2]], sessions: [number, number]).encoded()

@@ -65,10 +65,8 @@ struct BatchAttemptTests {
     private let router: CallRouter
 
     init() async throws {
-        var options = RaftClientOptions()
-        options.usesSessions = true
-        router = CallRouter(endpoints: ["a"], connector: node, options: options, clock: node, random: { 0 })
-        while router.directory.withLock({ $0.leader == nil }) { _ = try await router.propose([0], timeout: nil) }
+        router = CallRouter(endpoints: ["a"], connector: node, options: .init(), clock: node, random: { 0 })
+        while router.directory.withLock({ $0.leader == nil }) { _ = try await router.write(command: [0], timeout: nil) }
         node.alone.withLock { $0 = [] }
     }
 
@@ -76,7 +74,9 @@ struct BatchAttemptTests {
 
     private func start(_ command: UInt8) -> Caller {
         Task { [router] in
-            do throws(RaftClientError) { return .success(try await router.propose([command], timeout: nil)) } catch {
+            do throws(RaftClientError) {
+                return .success(try await router.write(command: [command], timeout: nil))
+            } catch {
                 return .failure(error)
             }
         }
@@ -123,6 +123,45 @@ struct BatchAttemptTests {
         }
         #expect(router.sessions?.all.allSatisfy { $0.openCount == 0 } == true)
         return ends
+    }
+
+    @Test(
+        "Commands that want their ids share a batch, and a node that names none is an error", arguments: [true, false])
+    func ids(areNamed: Bool) async throws {
+        func start(_ command: UInt8) -> Task<LogID, any Error> {
+            Task { [router] in try await router.writeWithID(command: [command], timeout: nil).id }
+        }
+        func check(_ caller: Task<LogID, any Error>, gets id: LogID) async throws {
+            if areNamed {
+                #expect(try await caller.value == id)
+                return
+            }
+            let error = await #expect(throws: RaftClientError.self) { try await caller.value }
+            #expect(error?.code == .outcomeUnknown)
+            #expect(error?.message.contains("was applied") == true)
+            #expect(error?.message.contains("upgrade all members") == true)
+        }
+        var first: [(Task<LogID, any Error>, HandNode.Attempt)] = []
+        for _ in 1...4 { first.append((start(0), try await node.next())) }
+        var callers: [Task<LogID, any Error>] = []
+        for count in 1...2 {
+            callers.append(start(UInt8(count)))
+            try await eventually("it waits") {
+                router.lanes.commandsWithIDs.rules.withLock { $0.waitingCount == count }
+            }
+        }
+        let ids = [LogID(term: 1, index: 5), LogID(term: 2, index: 9)]
+        for (caller, attempt) in first {
+            #expect(try ProposeRequest(decoding: attempt.request).wantsID)
+            attempt.answer(.success(ProposeResponse(output: [9], id: areNamed ? ids[0] : nil).encoded()))
+            try await check(caller, gets: ids[0])
+        }
+        let attempt = try await node.next()
+        #expect(try ProposeBatchRequest(decoding: attempt.request).wantsIDs)
+        attempt.answer(
+            .success(BatchResponse(results: [.success([1]), .success([2])], ids: areNamed ? ids : []).encoded()))
+        for (caller, id) in zip(callers, ids) { try await check(caller, gets: id) }
+        #expect(alone.isEmpty)
     }
 
     @Test("Each caller gets its own result, and only what can succeed elsewhere is repeated")

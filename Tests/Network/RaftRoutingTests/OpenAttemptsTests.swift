@@ -104,7 +104,6 @@ struct OpenAttemptsTests {
     private func overdueCall(size: Int) async throws -> Call {
         let cluster = SlowCluster()
         var options = RaftClientOptions()
-        options.usesSessions = true
         options.keepsAttemptsOpen = true
         options.timeout = .seconds(100)
         let router = CallRouter(
@@ -112,12 +111,12 @@ struct OpenAttemptsTests {
         for endpoint in router.endpoints {
             _ = try await router.pool.channel(to: endpoint, purpose: .client, within: .seconds(1))
         }
-        while router.directory.withLock({ $0.leader == nil }) { _ = try await router.propose([0], timeout: nil) }
+        while router.directory.withLock({ $0.leader == nil }) { _ = try await router.write(command: [0], timeout: nil) }
         cluster.isSlow.withLock { $0 = true }
         cluster.time.withLock { $0 = .seconds(1) }
         let task = Task {
             do throws(RaftClientError) {
-                return "\(try await router.propose([UInt8](repeating: 1, count: size), timeout: nil))"
+                return "\(try await router.write(command: [UInt8](repeating: 1, count: size), timeout: nil))"
             } catch {
                 return "\(error.code)"
             }

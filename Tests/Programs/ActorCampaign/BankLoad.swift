@@ -23,7 +23,7 @@ struct BankLoad<Bank: BankRelease>: AsyncParsableCommand {
     @Option(help: "The transfers end when this file exists.") var stopFile = "stop"
 
     func run() async throws {
-        var options = ActorClient<Bank>.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(180)
         try await withActorClient(Bank.self, options: options) { client in
             try await withThrowingDiscardingTaskGroup { group in
@@ -57,7 +57,7 @@ struct BankLoad<Bank: BankRelease>: AsyncParsableCommand {
             if mode == .open {
                 try await account.send(Holder.Open(amount: amount))
             } else {
-                print(([id] + (try await account.read(Holder.Statement()))).map(String.init).joined(separator: " "))
+                print(([id] + (try await account.query(Holder.Statement()))).map(String.init).joined(separator: " "))
             }
         }
     }

@@ -22,7 +22,7 @@ enum BuggyRelease: Release {
     }
 
     static func read(_ id: String, _ client: ActorClient<Self>) async throws -> any Totals {
-        try await client.actor(Tally.self, id).read(Look())
+        try await client.actor(Tally.self, id).query(Look())
     }
 }
 
@@ -116,7 +116,7 @@ struct Strike: AsyncParsableCommand {
         try await withActorClient(BuggyRelease.self) { client in
             let actor = client.actor(Faulty.self, bug)
             if bug.hasPrefix("\(Place.query)") {
-                _ = try await actor.read(Ask(id: bug), timeout: .seconds(60))
+                _ = try await actor.query(Ask(id: bug), timeout: .seconds(60))
             } else if bug.hasPrefix("\(Place.allows)") || bug.hasPrefix("\(Place.decoding)") {
                 try await actor.send(Enter(id: bug), timeout: .seconds(60))
             } else {

@@ -15,7 +15,7 @@ enum FirstRelease: Release {
     }
 
     static func read(_ id: String, _ client: ActorClient<Self>) async throws -> any Totals {
-        try await client.actor(Tally.self, id).read(Look())
+        try await client.actor(Tally.self, id).query(Look())
     }
 }
 

@@ -24,7 +24,7 @@ struct Load<Service: Release>: AsyncParsableCommand {
     @Option(help: "The random calls end when this file exists.") var stopFile = "stop"
 
     func run() async throws {
-        var options = ActorClient<Service>.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(timeout)
         try await withActorClient(Service.self, options: options) { client in
             try await withThrowingDiscardingTaskGroup { group in

@@ -17,7 +17,7 @@ struct Round<Service: Release>: AsyncParsableCommand {
     func run() async throws {
         let file = "rounds"
         let before = (try? String(contentsOfFile: file, encoding: .utf8)).flatMap { Int($0) } ?? 0
-        var options = ActorClient<Service>.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(180)
         try await withActorClient(Service.self, options: options) { client in
             try await withThrowingDiscardingTaskGroup { group in

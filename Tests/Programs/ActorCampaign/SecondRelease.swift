@@ -10,7 +10,7 @@ enum SecondRelease: Release {
     }
 
     static func read(_ id: String, _ client: ActorClient<Self>) async throws -> any Totals {
-        try await client.actor(Account.self, id).read(Balance())
+        try await client.actor(Account.self, id).query(Balance())
     }
 }
 

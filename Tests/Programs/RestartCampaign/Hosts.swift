@@ -86,7 +86,7 @@ struct HostMember: Member {
         return try await list.send(message, timeout: timeout)
     }
 
-    func tail(timeout: Duration) async throws -> Tail { try await list.read(TokenActor.GetTail(), timeout: timeout) }
+    func tail(timeout: Duration) async throws -> Tail { try await list.query(TokenActor.GetTail(), timeout: timeout) }
 
     func tail(after count: Int, timeout: Duration?) async throws -> Tail? {
         if Chance.oneIn(3) {
@@ -100,5 +100,5 @@ struct HostMember: Member {
         _ = try await host.ids(of: TokenActor.self, timeout: timeout)
     }
 
-    func allTokens() async throws -> [Int] { try await list.read(TokenActor.GetAll()) }
+    func allTokens() async throws -> [Int] { try await list.query(TokenActor.GetAll()) }
 }

@@ -29,7 +29,7 @@ extension LibraryHosts {
     fileprivate func client(
         _ name: String = "client", _ body: (ActorClient<Library>) async throws -> Void
     ) async throws {
-        var options = ActorClient<Library>.Options()
+        var options = RaftClientOptions()
         options.timeout = Self.patience
         try await withActorClient(
             Library.self, endpoints: [layout.addresses[0]], tls: files(name), options: options, body)
@@ -300,7 +300,7 @@ struct ActorCommandTests {
             let emma = host.actor(kind: "book", "emma")
             #expect(try await emma.send("lend", json: #"{"reader":"ann"}"#, timeout: patience) == "null")
             await expect(.refused, #"query burn of book "emma": no such query; use one of lend, page"#) {
-                try await emma.read("burn")
+                try await emma.query("burn")
             }
             await expect(.refused, #"query page of book "emma": "#) {
                 try await hosts.send("book", "emma", "page", #"{"number":7}"#)

@@ -1,11 +1,11 @@
 import ArgumentParser
 import Foundation
 import RaftCommandLine
-@testable import RaftNodes
 import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftNodes
 
 private struct Web: ParsableCommand {
     @Option var logLevel = "info"
@@ -57,7 +57,7 @@ struct RaftNodeServiceTests {
             try await raft.node.untilLeader()
             #expect(try await raft.node.write(.init(amount: 2)) == 2)
             let total = try await withClusterClient(Tally.self, context: layout.contextFile) {
-                try await $0.read(Tally.Total())
+                try await $0.query(Tally.Total())
             }
             #expect(total == 2)
         }

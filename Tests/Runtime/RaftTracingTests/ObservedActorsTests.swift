@@ -1,11 +1,11 @@
 import InMemoryTracing
-@testable import RaftActors
 import RaftCommandLine
 import RaftTracing
 import TestSupport
 import Testing
 import Tracing
 
+@testable import RaftActors
 @testable import RaftApplication
 @testable import RaftNodes
 @testable import RaftProcess
@@ -69,7 +69,8 @@ struct ObservedActorsTests {
             hosts: [1: layout.addresses[0], 2: layout.addresses[1]], bootstrap: true,
             configure: { $0.tracer = traces ? DistributedTracer(backend) : nil }, logger: logger,
             { host in
-                host.onEffect(of: Runner.self) { _, id, _, _ in _ = try await host.actor(Runner.self, id).read(Laps()) }
+                host.onEffect(of: Runner.self) { _, id, _, _ in _ = try await host.actor(Runner.self, id).query(Laps())
+                }
                 try await body(host)
             })
     }
@@ -84,7 +85,7 @@ struct ObservedActorsTests {
         try await withHost(1, layout, traces: hostsTrace) { _ in
             try await withHost(2, layout, traces: hostsTrace) { host in
                 try await host.untilReady(within: Self.patience)
-                var options = ActorClient<Race>.Options()
+                var options = RaftClientOptions()
                 options.timeout = Self.patience
                 options.tracer = DistributedTracer(backend)
                 try await withActorClient(Race.self, context: layout.contextFile, options: options, body)
@@ -135,7 +136,7 @@ struct ObservedActorsTests {
     func untracedHosts() async throws {
         try await withClient(hostsTrace: false) { client in
             try await client.actor(Runner.self, "ann").send(Pass())
-            let laps = try await client.actor(Runner.self, "ann").read(Laps())
+            let laps = try await client.actor(Runner.self, "ann").query(Laps())
             #expect(laps == 1)
         }
         #expect(paths == ["runner/pass", "runner/laps"])

@@ -1,10 +1,10 @@
 import Dispatch
 import RaftGroups
-@testable import RaftActors
 import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftActors
 @testable import RaftApplication
 
 /// One of a ring of actors that pass batons on for ever. A lost message ends a baton's run, and a repeated one is a fault.
@@ -143,7 +143,7 @@ struct ActorBackupTests {
         try await host(1, isRestored: true) { host in
             for id in Runner.ring {
                 let runner = host.actor(Runner.self, "\(id)")
-                let before = try await runner.read(Look(), timeout: patience)
+                let before = try await runner.query(Look(), timeout: patience)
                 let after = try await runner.until(Look(), within: patience) {
                     zip($0.laps, before.laps).allSatisfy { $0 > $1 + 1 }
                 }

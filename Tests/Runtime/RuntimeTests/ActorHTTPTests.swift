@@ -166,7 +166,7 @@ struct ActorHTTPTests {
                 do throws(RaftClientError) {
                     _ =
                         try await name == "entries"
-                        ? book.read(name, timeout: patience) : book.send(name, timeout: patience)
+                        ? book.query(name, timeout: patience) : book.send(name, timeout: patience)
                     served.append(name)
                 } catch {
                     #expect(error.code == .notAuthorized || error.reason == .node(.notAuthorized))

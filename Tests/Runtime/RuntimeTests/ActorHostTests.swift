@@ -151,7 +151,7 @@ struct ActorHostTests {
     private func client<Service>(_ service: Service.Type, _ body: (ActorClient<Service>) async throws -> Void)
         async throws
     {
-        var options = ActorClient<Service>.Options()
+        var options = RaftClientOptions()
         options.timeout = patience
         try await withActorClient(service, endpoints: [address(1)], tls: ann, options: options, body)
     }
@@ -182,7 +182,7 @@ struct ActorHostTests {
                         try await Task.sleep(for: .milliseconds(300))
                     } while first.status.groupCount != 1 || second.status.leaderCount != 1
                     for id in ids {
-                        #expect(try await client.actor(Purse.self, id).read(Coins()) == count)
+                        #expect(try await client.actor(Purse.self, id).query(Coins()) == count)
                         let caller = try await client.actor(Purse.self, id).send(Promise(receiver: "fund"))
                         #expect(caller == "raft://test/client/ann")
                     }
@@ -342,23 +342,23 @@ struct ActorHostTests {
                     let limit = count == 1_700_000 ? "maximumCommandBytes" : "bytes"
                     await expect(.refused, limit) { try await client.actor(Purse.self, "a").send(large) }
                 }
-                await expect(.refused, "1 to 255") { try await client.actor(Purse.self, "").read(Coins()) }
+                await expect(.refused, "1 to 255") { try await client.actor(Purse.self, "").query(Coins()) }
                 await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").send(Pay()) }
-                await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").read(Coins()) }
+                await expect(.notAuthorized, "may not") { try await client.actor(Purse.self, "mayor").query(Coins()) }
             }
             try await client(Town<Wallet>.self) { client in
                 let wallet = client.actor(Wallet.self, "a")
                 await expect(.refused, "no message \"fold\"") { try await wallet.send(Wallet.Fold()) }
-                await expect(.refused, "`queries`") { try await wallet.read(Wallet.Cards()) }
+                await expect(.refused, "`queries`") { try await wallet.query(Wallet.Cards()) }
             }
             try await client(City.self) { client in
                 await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").send(Pay()) }
-                await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").read(Coins()) }
+                await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").query(Coins()) }
             }
             let wrong = host.application.client(of: "actors-\(1 - town.groupIndex(of: "purse", "a"))-of-2").actor(
                 Purse.self, "a")
             await expect(.refused, "belongs to group") { try await wrong.send(Pay(), timeout: patience) }
-            await expect(.refused, "belongs to group") { try await wrong.read(Coins(), timeout: patience) }
+            await expect(.refused, "belongs to group") { try await wrong.query(Coins(), timeout: patience) }
             for name in host.application.raft.groupNames {
                 let count = try await host.application.group(name).read { $0.actorCount }
                 #expect(count == 0)

@@ -68,7 +68,7 @@ struct ApplicationHostTests {
     }
 
     private func client(_ role: Role = .client, _ body: (ClusterClient<Till>) async throws -> Void) async throws {
-        var options = ClusterClient<Till>.Options()
+        var options = RaftClientOptions()
         options.timeout = patience
         try await withClusterClient(Till.self, endpoints: [address(1)], tls: files(role), options: options, body)
     }
@@ -123,8 +123,12 @@ struct ApplicationHostTests {
                             try await first.raft.move("a", from: source, to: target, timeout: patience)
                             for caller in [first.client(of: "a"), client.group("a")] {
                                 total += 1
-                                #expect(try await caller.propose(.add(1), timeout: patience) == total)
-                                #expect(try await caller.read(Till.Total(), timeout: patience) == total)
+                                #expect(try await caller.write(.add(1), timeout: patience) == total)
+                                #expect(try await caller.query(Till.Total(), timeout: patience) == total)
+                                let id = try await caller.writeWithID(.add(0), timeout: patience).id
+                                #expect(
+                                    try await caller.query(Till.Total(), .atLeast(id.index), timeout: patience) == total
+                                )
                             }
                         }
                         _ = try await last
@@ -141,8 +145,8 @@ struct ApplicationHostTests {
             let names = ["a", "b", "c", "d"]
             for name in names { try await host.create(name, on: [1], timeout: patience) }
             try await client { client in
-                try await client.group("a").propose(.addLater(1, .seconds(86_400)))
-                for name in names { #expect(try await client.group(name).read(Till.Total()) == 0) }
+                try await client.group("a").write(.addLater(1, .seconds(86_400)))
+                for name in names { #expect(try await client.group(name).query(Till.Total()) == 0) }
                 try await eventually("rest", limit: patience) { try host.group("a").status.isResting }
                 #expect(try names.filter { try host.group($0).status.sessions.sessions > 0 } == ["a"])
                 try await withAdminClient(endpoints: [address(1)], inGroup: "a", tls: files(.admin)) { admin in
@@ -154,7 +158,7 @@ struct ApplicationHostTests {
                     }
                 }
                 await client.group("a").close()
-                #expect(try await client.group("a").propose(.add(1)) == 1)
+                #expect(try await client.group("a").write(.add(1)) == 1)
             }
         }
     }
@@ -166,20 +170,20 @@ struct ApplicationHostTests {
             for name in ["a", "private", "gone"] { try await host.create(name, on: [1], timeout: patience) }
             try await host.raft.delete("gone", timeout: patience)
             try await client { client in
-                await expect(.notAuthorized, "in group private") { try await client.group("private").propose(.add(1)) }
+                await expect(.notAuthorized, "in group private") { try await client.group("private").write(.add(1)) }
                 await expect(.notAuthorized, "in group private") {
-                    try await client.group("private").read(Till.Total())
+                    try await client.group("private").query(Till.Total())
                 }
-                await expect(.refused, "was deleted") { try await client.group("gone").propose(.add(1)) }
-                await expect(.refused, "cannot name") { try await client.group("a b").read(Till.Total()) }
-                await expect(.refused, "group(_:)") { try await client.propose(.add(1)) }
-                async let early = client.group("late").propose(.add(4))
+                await expect(.refused, "was deleted") { try await client.group("gone").write(.add(1)) }
+                await expect(.refused, "cannot name") { try await client.group("a b").query(Till.Total()) }
+                await expect(.refused, "group(_:)") { try await client.write(.add(1)) }
+                async let early = client.group("late").write(.add(4))
                 try await host.create("late", on: [1], timeout: patience)
                 #expect(try await early == 4)
             }
             try await client(.clientRead) { client in
-                await expect(.notAuthorized, "not for") { try await client.group("a").propose(.add(1)) }
-                let total = try await client.group("a").read(Till.Total())
+                await expect(.notAuthorized, "not for") { try await client.group("a").write(.add(1)) }
+                let total = try await client.group("a").query(Till.Total())
                 #expect(total == 0)
             }
             let stranger = CallRouter(endpoints: [address(1)], tls: try TLSContext(lab.files(2)), options: .init())
@@ -188,13 +192,13 @@ struct ApplicationHostTests {
             }
             await stranger.close()
             let own = host.client(of: "private")
-            try await own.propose(.add(2), timeout: patience)
-            #expect(try await own.read(Till.Total(), timeout: patience) == 2)
+            try await own.write(.add(2), timeout: patience)
+            #expect(try await own.query(Till.Total(), timeout: patience) == 2)
             #expect(try await host.group("private").read { $0.caller } == nil)
             kept.withLock { $0 = own }
         }
         let own = try #require(kept.withLock { $0 })
-        await expect(.cancelled, "closed") { try await own.propose(.add(1)) }
+        await expect(.cancelled, "closed") { try await own.write(.add(1)) }
     }
 
     @Test("A program that replays one group differently starts none, and the earlier one still does")
@@ -211,9 +215,9 @@ struct ApplicationHostTests {
         let error = await #expect(throws: RaftError.self) { try await host(factor: 2, configure: release(2)) { _ in } }
         #expect(error?.message.contains("group b") == true && error?.message.contains("differs in: total") == true)
         try await host(configure: release(1)) { host in
-            let total = try await host.client(of: "b").read(Till.Total(), timeout: patience)
+            let total = try await host.client(of: "b").query(Till.Total(), timeout: patience)
             #expect(total == 3)
-            await expect(.refused, "version") { try await host.client(of: "a").propose(.new, timeout: patience) }
+            await expect(.refused, "version") { try await host.client(of: "a").write(.new, timeout: patience) }
         }
         try await host(configure: release(2)) { host in
             try await host.group("a").raft.untilEveryMemberApplies(version: 2, within: patience)
@@ -223,7 +227,7 @@ struct ApplicationHostTests {
         #expect(late?.code == .wrongDirectory)
         try Data("damaged".utf8).write(to: URL(fileURLWithPath: lab.data(1) + "/applied"))
         try await host(factor: 2, configure: release(2)) { host in
-            let total = try await host.client(of: "b").read(Till.Total(), timeout: patience)
+            let total = try await host.client(of: "b").query(Till.Total(), timeout: patience)
             #expect(total == 6)
         }
         #expect(lab.warnings.withLock { $0.contains { $0.contains("cannot check") } })
@@ -248,9 +252,9 @@ struct ApplicationHostTests {
         try await host(1, of: [1, 2]) { first in
             try await host(2, of: [1, 2], factor: 2) { second in
                 try await first.create("b", on: [1, 2], timeout: patience)
-                try await first.client(of: "b").propose(.add(1), timeout: patience)
+                try await first.client(of: "b").write(.add(1), timeout: patience)
                 try await eventually("the report", limit: patience) {
-                    _ = try await first.client(of: "b").read(Till.Total(), timeout: patience)
+                    _ = try await first.client(of: "b").query(Till.Total(), timeout: patience)
                     return try [first, second].contains { try !$0.group("b").status.differingMembers.isEmpty }
                 }
             }

@@ -1,9 +1,9 @@
 import Foundation
 import NIOPosix
-@testable import RaftActors
 import TestSupport
 import Testing
 
+@testable import RaftActors
 @testable import RaftNodes
 @testable import RaftRouting
 
@@ -372,7 +372,7 @@ struct BatchTests {
                 let output: [UInt8] = [0xFE, 0x52, 0x41, 0xFE, 1, 0, 0, 7]
                 for version: UInt32 in [0, 1] {
                     if version == 1 { try await node.raft.membership.raiseProgramVersion(to: 1) }
-                    let reply = try await client.propose(.init(output: output), timeout: patience)
+                    let reply = try await client.write(.init(output: output), timeout: patience)
                     #expect(reply == output && node.status.applicationVersion == version)
                 }
             }
@@ -449,7 +449,7 @@ struct BatchTests {
                     repeat {
                         count += 1
                         let receipt = try await tally.send(Mark(), timeout: .seconds(200))
-                        let answer = try await tally.read(Marks(), timeout: .seconds(200))
+                        let answer = try await tally.query(Marks(), timeout: .seconds(200))
                         #expect(receipt.count == count && answer == count)
                     } while !isOver() || count < 3
                 }

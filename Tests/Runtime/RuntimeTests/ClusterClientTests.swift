@@ -86,7 +86,7 @@ struct ClusterClientTests {
     private func client<Machine>(_: Machine.Type, _ name: String, _ role: Role = .client, nodeCount: Int = 1) throws
         -> ClusterClient<Machine>
     {
-        var options = ClusterClient<Machine>.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(60)
         return try ClusterClient(
             endpoints: Array(addresses.prefix(nodeCount)), tls: files(role, name), options: options)
@@ -118,18 +118,18 @@ struct ClusterClientTests {
         try await bank(1, of: 1) { node in
             let (ann, reader) = (try client(Bank.self, "ann"), try client(Bank.self, "ann", .clientRead))
             #expect(
-                try await ann.propose(.init(account: "ann", note: Data(count: 100_000))) == "raft://test/client/ann 1")
+                try await ann.write(.init(account: "ann", note: Data(count: 100_000))) == "raft://test/client/ann 1")
             #expect(try await node.propose(.init(account: "bob")) == "nobody 1")
-            #expect(try await reader.read(Bank.Balance(account: "ann")) == 1)
-            #expect(await code { try await ann.propose(.init(account: "bob")) } == .notAuthorized)
-            #expect(await code { try await ann.read(Bank.Balance(account: "bob")) } == .notAuthorized)
+            #expect(try await reader.query(Bank.Balance(account: "ann")) == 1)
+            #expect(await code { try await ann.write(.init(account: "bob")) } == .notAuthorized)
+            #expect(await code { try await ann.query(Bank.Balance(account: "bob")) } == .notAuthorized)
             #expect(await code { try await ann.until(Bank.Balance(account: "bob")) { _ in true } } == .notAuthorized)
-            #expect(await code { try await reader.propose(.init(account: "ann")) } == .notAuthorized)
-            #expect(await code { try await ann.read(Bank.Secret()) } == .refused)
-            #expect(await code { try await ann.read(Bank.Balance(account: "")) } == .refused)
-            #expect(await code { try await ann.propose(.init(account: "ann", note: Data(count: 5 << 20))) } == .refused)
+            #expect(await code { try await reader.write(.init(account: "ann")) } == .notAuthorized)
+            #expect(await code { try await ann.query(Bank.Secret()) } == .refused)
+            #expect(await code { try await ann.query(Bank.Balance(account: "")) } == .refused)
+            #expect(await code { try await ann.write(.init(account: "ann", note: Data(count: 5 << 20))) } == .refused)
             let stranger = try client(Counter.self, "other")
-            #expect(await code { try await stranger.propose(.init(amount: 1)) } == .refused)
+            #expect(await code { try await stranger.write(.init(amount: 1)) } == .refused)
             #expect(try await node.read { $0.balances } == ["ann": 1, "bob": 1])
             await stranger.close()
             for client in [ann, reader] { await client.close() }
@@ -157,14 +157,14 @@ struct ClusterClientTests {
     @Test("After a cluster has begun again, two clients with one session id lose no acknowledged command, and continue")
     func repeatedSessionID() async throws {
         let (old, new) = (try client(Bank.self, "ann"), try client(Bank.self, "ann"))
-        try await bank(1, of: 1) { _ in _ = try await old.propose(.init(account: "ann")) }
+        try await bank(1, of: 1) { _ in _ = try await old.write(.init(account: "ann")) }
         try FileManager.default.removeItem(atPath: lab.data(1))
         try? FileManager.default.removeItem(atPath: lab.data(1) + ".started")
         try await bank(1, of: 1) { node in
             var (total, failureCount) = (0, 0)
             for client in [new, new, old, new, old, new, old] {
                 do {
-                    let reply = try await client.propose(.init(account: "ann"))
+                    let reply = try await client.write(.init(account: "ann"))
                     total += 1
                     #expect(reply == "raft://test/client/ann \(total)")
                 } catch {
@@ -197,14 +197,14 @@ struct ClusterClientTests {
             Task {
                 var count = 0
                 while !isOver.withLock({ $0 }) {
-                    try await ann.propose(.init(account: "ann"))
+                    try await ann.write(.init(account: "ann"))
                     count += 1
                 }
                 return count
             }
         }
         for id in 1...3 {
-            let before = try await ann.read(Bank.Balance(account: "ann")) ?? 0
+            let before = try await ann.query(Bank.Balance(account: "ann")) ?? 0
             // Without a limit, this would wait for ever if all writers had failed.
             try await ann.until(Bank.Balance(account: "ann"), within: .seconds(300)) { $0 ?? 0 > before + 40 }
             nodes[id - 1].cancel()
@@ -214,10 +214,10 @@ struct ClusterClientTests {
         isOver.withLock { $0 = true }
         var total = 0
         for writer in writers { total += try await writer.value }
-        #expect(try await ann.read(Bank.Balance(account: "ann")) == total)
+        #expect(try await ann.query(Bank.Balance(account: "ann")) == total)
         #expect(
-            await code { try await ann.until(Bank.Balance(account: "ann"), within: .milliseconds(200)) { $0 == nil } }
-                == .unavailable)
+            await code { try await ann.until(Bank.Balance(account: "ann"), within: .seconds(5)) { $0 == nil } }
+                == .deadlineExceeded)
         watching.cancel()
         try await watching.value
         let waiting = Task { await code { try await ann.until(Bank.Balance(account: "ann")) { $0 == nil } } }
@@ -245,8 +245,8 @@ struct ClusterClientTests {
         ) { node in
             let client = try client(Counter.self, "app")
             async let reached = client.until(Total()) { $0 == 5 }
-            #expect(try await client.propose(.init(amount: 5)) == 5)
-            #expect(try await client.read(Total(), .atLeast(reached.index)) == 5)
+            #expect(try await client.write(.init(amount: 5)) == 5)
+            #expect(try await client.query(Total(), .atLeast(reached.index)) == 5)
             await client.close()
             try await withAdminClient(endpoints: [addresses[0]], tls: files(.admin, "ops")) { admin in
                 try await eventually("a backup is reported") {
@@ -269,7 +269,7 @@ struct ClusterClientTests {
             members: [1: addresses[0]], options: options, logger: lab.logger
         ) { _ in
             let (client, answerCount, count) = (try client(Counter.self, "app"), Locked(0), 1100)
-            try await client.propose(.init(amount: 1))
+            try await client.write(.init(amount: 1))
             try await withThrowingDiscardingTaskGroup { group in
                 for _ in 0..<count {
                     group.addTask {
@@ -286,7 +286,7 @@ struct ClusterClientTests {
                             >= 4
                     }
                 }
-                for _ in 1...2 { try await client.propose(.init(amount: 1)) }
+                for _ in 1...2 { try await client.write(.init(amount: 1)) }
             }
             #expect(answerCount.withLock { $0 } == 2 * count)
             await client.close()
@@ -393,7 +393,7 @@ struct ClusterClientTests {
     func mistakes() async throws {
         try await lab.run(listen: addresses[0], members: [1: addresses[0]]) { _ in
             let client = try client(Counter.self, "app")
-            let error = await #expect(throws: RaftClientError.self) { try await client.propose(.init(amount: 1)) }
+            let error = await #expect(throws: RaftClientError.self) { try await client.write(.init(amount: 1)) }
             #expect(error?.message.contains("options.clients") == true)
             await client.close()
         }

@@ -51,12 +51,12 @@ struct DivergenceTests {
                 while !nodes.contains(where: { condition($0.status) }) { try await Task.sleep(for: .milliseconds(20)) }
             }
             let client = try ClusterClient<Tickets>(endpoints: Array(members.values), tls: lab.files(9))
-            let ticket = try #require(try await client.propose(.init(), timeout: .seconds(300)))
+            let ticket = try #require(try await client.write(.init(), timeout: .seconds(300)))
             let index = try await nodes[2].until(.local) { $0.sold.contains(ticket) }
             try await until { $0.comparedIndex >= index }
             #expect(nodes.allSatisfy { $0.status.differingMembers.isEmpty })
 
-            try await client.propose(.init(goesWrong: true), timeout: .seconds(300))
+            try await client.write(.init(goesWrong: true), timeout: .seconds(300))
             try await until { $0.differingMembers == [3] }
             try await until { _ in lab.warnings.withLock { $0.contains { $0.contains("TestCluster names") } } }
             #expect(try await nodes[2].read(.local) { $0.sold.count } == 2)

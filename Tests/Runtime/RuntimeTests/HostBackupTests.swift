@@ -1,6 +1,6 @@
 import Foundation
-import RaftGroups
 import RaftActors
+import RaftGroups
 import RaftStorage
 import TestSupport
 import Testing
@@ -48,7 +48,7 @@ struct HostBackupTests {
     }
 
     @discardableResult private func add(_ amount: Int, to name: String, at host: Host) async throws -> Int {
-        try await host.client(of: name).propose(.init(amount: amount), timeout: patience)
+        try await host.client(of: name).write(.init(amount: amount), timeout: patience)
     }
 
     /// Waits for a backup that begins after this call, and returns its name.
@@ -169,7 +169,7 @@ struct HostBackupTests {
             try await host(2) { old in
                 try await warning("a restore lies between them")
                 await #expect(throws: RaftClientError.self) {
-                    try await old.client(of: "a").propose(.init(amount: 50), timeout: .milliseconds(200))
+                    try await old.client(of: "a").write(.init(amount: 50), timeout: .milliseconds(200))
                 }
                 let totals = try await [add(1, to: "a", at: new), add(1, to: "b", at: new), add(1, to: "b", at: old)]
                 #expect(totals == [1, 1, 101])

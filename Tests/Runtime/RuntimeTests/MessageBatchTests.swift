@@ -1,10 +1,10 @@
 import Foundation
 import RaftRouting
-@testable import RaftActors
 import TestSupport
 import Testing
 
 @testable import Raft
+@testable import RaftActors
 @testable import RaftApplication
 
 private struct Inbox: ReplicatedActor {
@@ -91,7 +91,7 @@ struct MessageBatchTests {
             try await eventually("the version of actors", limit: Self.patience) {
                 node.status.clusterVersion == .newest
             }
-            var settings = ClusterClient<ActorGroup<Inboxes>>.Options()
+            var settings = RaftClientOptions()
             settings.timeout = Self.patience
             try await withClusterClient(
                 ActorGroup<Inboxes>.self, endpoints: [address], tls: lab.files(9), options: settings
@@ -211,7 +211,7 @@ struct MessageBatchTests {
 
             _ = traps.ledger.release(nil)
             try await eventually("no message waits", limit: Self.patience) { node.gauges["parked_messages"] == 0 }
-            #expect(try await inbox.read(Returned()) == 1)
+            #expect(try await inbox.query(Returned()) == 1)
         }
     }
 

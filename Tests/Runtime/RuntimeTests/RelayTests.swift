@@ -1,9 +1,9 @@
 import Foundation
 import NIOPosix
-@testable import RaftActors
 import TestSupport
 import Testing
 
+@testable import RaftActors
 @testable import RaftRouting
 
 private struct Guestbook: ReplicatedActor {
@@ -100,7 +100,6 @@ struct RelayTests {
         let connector = LocalConnector(address: address(host.id), base: base)
         var options = RaftClientOptions()
         options.timeout = patience
-        options.usesSessions = true
         return ClusterClient<ActorGroup<Service>> { [options] in
             CallRouter(endpoints: [connector.address], connector: connector, options: options, on: ClientRuntime())
         }
@@ -119,14 +118,14 @@ struct RelayTests {
             try await withThrowingDiscardingTaskGroup { tasks in
                 for _ in 1...20 { tasks.addTask { try await book.send(Sign()) } }
             }
-            #expect(try await book.read(Guests()) == Array(repeating: "raft://test/client/ann", count: 21))
+            #expect(try await book.query(Guests()) == Array(repeating: "raft://test/client/ann", count: 21))
 
             let refusal = await #expect(throws: RaftClientError.self) {
                 try await client.group(name).actor(Guestbook.self, closed).send(Sign())
             }
             #expect(refusal?.message.contains("ann may not") == true)
             try await host.actor(Guestbook.self, closed).send(Sign(), timeout: patience)
-            #expect(try await host.actor(Guestbook.self, closed).read(Guests(), timeout: patience) == ["host"])
+            #expect(try await host.actor(Guestbook.self, closed).query(Guests(), timeout: patience) == ["host"])
         }
         await client.close()
     }
@@ -161,7 +160,7 @@ struct RelayTests {
                     admittedCount += 1
                 } catch {
                     #expect("\(error)".contains("client/ann is revoked"))
-                    #expect(try await host.actor(Guestbook.self, id).read(Guests(), timeout: patience) == [])
+                    #expect(try await host.actor(Guestbook.self, id).query(Guests(), timeout: patience) == [])
                 }
             }
             // The status is a sample, which may not show yet that the host leads its own group.

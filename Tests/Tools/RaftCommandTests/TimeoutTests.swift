@@ -33,7 +33,8 @@ struct CommandTimeoutTests {
     @Test("All calls of a command share its time, and use it up before they fail")
     func shared() async {
         let node = SilentNode()
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
+        options.usesSessions = false
         options.timeout = .seconds(20)
         options.budget = TimeBudget(options.timeout, clock: node)
         let client = KeyValueClient(

@@ -261,7 +261,7 @@ public final class ServerCluster: Sendable {
     public func client(
         _ endpoints: [String], usesSessions: Bool = false, maximumPause: Duration? = nil, timeout: Duration? = nil
     ) throws -> KeyValueClient {
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.usesSessions = usesSessions
         if let timeout { options.timeout = timeout }
         if let maximumPause {
@@ -276,7 +276,8 @@ public final class ServerCluster: Sendable {
     /// - Parameter timeout: The time for each call; nil for the default.
     public func client(_ endpoints: [String], named name: String, timeout: Duration? = nil) throws -> KeyValueClient {
         _ = try certify(client: name)
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
+        options.usesSessions = false
         if let timeout { options.timeout = timeout }
         return try client(endpoints, certified: name, options)
     }
@@ -300,11 +301,11 @@ public final class ServerCluster: Sendable {
     public func admin(_ endpoints: [String]) throws -> KeyValueClient { try client(endpoints, .admin, .init()) }
 
     private func client(
-        _ endpoints: [String], _ role: Role, _ options: KeyValueClient.Options
+        _ endpoints: [String], _ role: Role, _ options: RaftClientOptions
     ) throws -> KeyValueClient { try client(endpoints, certified: role.rawValue, options) }
 
     private func client(
-        _ endpoints: [String], certified file: String, _ options: KeyValueClient.Options
+        _ endpoints: [String], certified file: String, _ options: RaftClientOptions
     ) throws -> KeyValueClient {
         let tls = try TLSContext(certificate: certificate(file), key: key(file), ca: certificate("ca"))
         return KeyValueClient(

@@ -6,11 +6,10 @@ extension RaftNode {
     ///
     /// - Parameters:
     ///   - options: apply to all commands, except for the session.
-    ///   - entry: for a single command.
     ///   - encode: for outputs that are not stored.
     ///   - completion: called once, on any thread.
     package func propose(
-        _ commands: [EncodedCommand], options: ProposalOptions, entry: AppliedEntry? = nil,
+        _ commands: [EncodedCommand], options: ProposalOptions,
         encode: @escaping @Sendable (Machine.Output) -> Result<[UInt8], RaftError>,
         completion: @escaping @Sendable ([EncodedReply]) -> Void
     ) {
@@ -21,7 +20,7 @@ extension RaftNode {
         let messages = parts.map { part in
             let call = batch.part(part.positions, takesStored: part.takesStoredReply)
             call.trace = part.trace
-            call.entry = entry
+            call.entry = part.entry
             var proposal = part.proposal(of: commands, term: options.term, call: call)
             proposal.forward = forward(call, options)
             return Message.client(.propose(proposal))

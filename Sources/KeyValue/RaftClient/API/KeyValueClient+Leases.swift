@@ -49,7 +49,7 @@ extension KeyValueClient {
     ///
     /// Measure the time from before the call, because the leader decides when the lease expires.
     ///
-    /// A node that is not the leader forwards the call, whatever `Options.forwardsWrites` says. The call is safe to
+    /// A node that is not the leader forwards the call, whatever `RaftClientOptions.forwardsWrites` says. The call is safe to
     /// repeat, and a client that cannot reach the leader must not lose its keys.
     ///
     /// - Returns: the lease's time; nil if the lease and its keys no longer exist, or are about to be removed.

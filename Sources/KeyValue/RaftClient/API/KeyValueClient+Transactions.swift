@@ -14,7 +14,7 @@ extension KeyValueClient {
     ///         else: [.get(left), .get(right)]))
     /// ```
     ///
-    /// `timeout` is the timeout of the whole call; nil for `Options.timeout`.
+    /// `timeout` is the timeout of the whole call; nil for `RaftClientOptions.timeout`.
     /// - Throws: `RaftClientError.Code.refused` if the transaction or its result is too large, or if a list changes
     ///   the same key twice. Nothing has changed then. Also throws the errors of every write.
     public func txn(

@@ -9,14 +9,14 @@ public import RaftTransport
 /// connections. Writes and linearizable reads go to the leader. While the client is not connected to it, they go to the
 /// nearest node, which forwards a write and asks the leader about a read. Reads also go there if the leader is far away.
 ///
-/// The client repeats a call if that is safe. Reads are always safe to repeat. A write is repeated only if it certainly
-/// had no effect, or with `Options.usesSessions`, which lets the cluster apply it only once. A write whose result is
-/// lost throws `RaftClientError.Code.outcomeUnknown`.
+/// The client repeats a call if that is safe. Reads are always safe to repeat. A write is made in a session, so the
+/// cluster applies it only once; without `RaftClientOptions.usesSessions` it is repeated only if it certainly had no effect. A write
+/// whose result stays lost throws `RaftClientError.Code.outcomeUnknown`.
 ///
 /// Concurrent puts, deletions and swaps may travel in batches. Each has its own result, and their order is not defined.
 /// Writes of up to about 4 KB are batched while four or more are in flight. A batch takes the calls that are ready, and
-/// waits for no others. A batched write may time out up to 10 ms late. With `Options.tracer` or
-/// `Options.forwardsWrites`, each write is sent alone.
+/// waits for no others. A batched write may time out up to 10 ms late. With `RaftClientOptions.tracer` or
+/// `RaftClientOptions.forwardsWrites`, each write is sent alone.
 ///
 /// `withKeyValueClient` closes its client. If you use the initializer, call `close()` yourself.
 ///
@@ -24,15 +24,12 @@ public import RaftTransport
 /// any, and so do pending calls that are safe to repeat. Other pending writes wait until the connection is given up,
 /// after six seconds. The client connects again in the background.
 public final class KeyValueClient: ClusterAdministration {
-    /// The settings of a client.
-    public typealias Options = RaftClientOptions
-
     /// The addresses of the nodes to ask first, each `host:port`. One of them is enough.
     public var endpoints: [String] { router.endpoints }
     /// The administrative calls, on the connections of this client.
     public let admin: AdminClient
     var router: CallRouter { admin.router }
-    var options: Options { router.options }
+    var options: RaftClientOptions { router.options }
 
     /// - Parameters:
     ///   - endpoints: the addresses of the nodes to ask first. Without any, calls are refused.
@@ -41,7 +38,7 @@ public final class KeyValueClient: ClusterAdministration {
     ///   - group: runs the connections. The client does not shut it down.
     ///   - options: timeouts, sessions and the choice of nodes.
     public convenience init(
-        endpoints: [String], tls: TLSContext, group: any EventLoopGroup, options: Options = Options()
+        endpoints: [String], tls: TLSContext, group: any EventLoopGroup, options: RaftClientOptions = .init()
     ) {
         self.init(CallRouter(endpoints: endpoints, tls: tls, group: group, options: options))
     }
@@ -50,7 +47,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Keeps the client's sessions alive while it has nothing to write.
     ///
-    /// Does nothing without `Options.usesSessions`, or before the first write. If a session has expired, the next
+    /// Does nothing without `RaftClientOptions.usesSessions`, or before the first write. If a session has expired, the next
     /// write registers a new one.
     public func keepSessionsAlive(timeout: Duration? = nil) async throws(RaftClientError) {
         try await router.keepSessionsAlive(timeout: timeout)
@@ -60,7 +57,7 @@ public final class KeyValueClient: ClusterAdministration {
 
     /// Sets a key.
     ///
-    /// `timeout` is the timeout of the whole call; nil for `Options.timeout`.
+    /// `timeout` is the timeout of the whole call; nil for `RaftClientOptions.timeout`.
     public func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil
     ) async throws(RaftClientError) -> PutResult {

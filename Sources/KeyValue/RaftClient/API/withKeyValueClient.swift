@@ -21,7 +21,7 @@ public import RaftTransport
 /// - Throws: what `body` throws; `RaftError.Code.transport` when a certificate cannot be used, naming the file;
 ///   `RaftError.Code.invalidConfiguration` without endpoints.
 public func withKeyValueClient<Value>(
-    endpoints: [String], tls: TLSFiles, options: KeyValueClient.Options = .init(), group: (any EventLoopGroup)? = nil,
+    endpoints: [String], tls: TLSFiles, options: RaftClientOptions = .init(), group: (any EventLoopGroup)? = nil,
     _ body: (KeyValueClient) async throws -> Value
 ) async throws -> Value {
     try CallRouter.check(endpoints: endpoints)

@@ -24,7 +24,7 @@ final class WatchStream: ClientStreamListener {
     /// The number of consumed bytes after which the next acknowledgement is sent to the node.
     private let reportBytes: UInt64
 
-    init(reportBytes: UInt64 = KeyValueClient.Options.usualReportBytes) { self.reportBytes = reportBytes }
+    init(reportBytes: UInt64 = RaftClientOptions.usualReportBytes) { self.reportBytes = reportBytes }
 
     /// Opens the stream.
     ///

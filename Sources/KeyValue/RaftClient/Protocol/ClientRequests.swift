@@ -49,19 +49,42 @@ package struct PutRequest: Hashable, Sendable {
 }
 
 extension PutRequest {
-    /// Finds the fields of a request without a session that is encoded exactly as protobuf-c does it. Returns nil for
-    /// anything else.
-    package static func fields(
-        ofPlain bytes: UnsafeRawBufferPointer
-    ) -> (key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, forwards: Bool)? {
-        var fields = PlainReader(bytes)
-        let (key, value, forwards) = (fields.bytes(1), fields.bytes(2), fields.number(11) != 0)
-        return fields.isComplete ? (UnsafeRawBufferPointer(key), UnsafeRawBufferPointer(value), forwards) : nil
+    /// The fields of a request, which borrow its bytes.
+    package struct Fields {
+        package let key: UnsafeRawBufferPointer
+        package let value: UnsafeRawBufferPointer
+        package let session: SessionRequest?
+        package let forwards: Bool
+    }
+
+    /// Finds the fields of a request that is encoded exactly as protobuf-c does it. Returns nil for anything else.
+    package static func fields(ofPlain bytes: UnsafeRawBufferPointer) -> Fields? {
+        var reader = PlainReader(bytes)
+        let key = UnsafeRawBufferPointer(reader.bytes(1))
+        let value = UnsafeRawBufferPointer(reader.bytes(2))
+        let numbers = UnsafeRawBufferPointer(reader.bytes(10))
+        let forwards = reader.number(11) != 0
+        guard reader.isComplete else { return nil }
+        // An empty session has an address, and a missing one has none.
+        guard numbers.baseAddress != nil else {
+            return Fields(key: key, value: value, session: nil, forwards: forwards)
+        }
+        guard let session = session(ofPlain: numbers) else { return nil }
+        return Fields(key: key, value: value, session: session, forwards: forwards)
+    }
+
+    private static func session(ofPlain bytes: UnsafeRawBufferPointer) -> SessionRequest? {
+        var reader = PlainReader(bytes)
+        let id = reader.number(1)
+        let sequence = reader.number(2)
+        let lowestUnanswered = reader.number(3)
+        guard reader.isComplete, id != 0, sequence != 0 else { return nil }
+        return SessionRequest(session: SessionID(id), sequence: sequence, lowestUnanswered: lowestUnanswered)
     }
 
     fileprivate init?(plain bytes: UnsafeRawBufferPointer) {
-        guard let (key, value, forwards) = Self.fields(ofPlain: bytes) else { return nil }
-        self.init(key: Array(key), value: Array(value), forwards: forwards)
+        guard let put = Self.fields(ofPlain: bytes) else { return nil }
+        self.init(key: Array(put.key), value: Array(put.value), session: put.session, forwards: put.forwards)
     }
 }
 

@@ -46,21 +46,29 @@ extension ClientService {
         return batch.requests.indices.map { splitter.call(at: $0, Array(batch.requests[$0])) }
     }
 
-    /// Returns nil unless all writes are valid puts that need no session, no permission and no forwarding.
+    /// Returns nil unless all writes are valid puts that need no permission and no forwarding.
     private func plainPuts(in batch: WriteBatchRequest, byteCount: Int) -> [EncodedCommand]? {
         guard batch.method.id == ClientMethods.put.id, !published.isRestricted else { return nil }
         var buffer = JoinedMessages(count: batch.requests.count, byteCount: byteCount)
+        var sessions: [SessionRequest?] = []
+        sessions.reserveCapacity(batch.requests.count)
         for request in batch.requests {
             let isPlain = request.withUnsafeBytes { bytes in
                 guard let put = PutRequest.fields(ofPlain: bytes), !put.forwards,
                     fitsPlainPut(key: put.key, value: put.value)
                 else { return false }
                 buffer.append { StoreCommand.writePut(key: put.key, value: put.value, to: &$0) }
+                sessions.append(put.session)
                 return true
             }
             guard isPlain else { return nil }
         }
-        return buffer.map { EncodedCommand(slice: $0, requiredVersion: 0, session: nil) }
+        var nextSession = sessions.makeIterator()
+        return buffer.map { bytes in
+            var command = EncodedCommand(slice: bytes, requiredVersion: 0, session: nextSession.next() ?? nil)
+            command.takesStoredReply = false
+            return command
+        }
     }
 
     /// Returns nil unless all puts have succeeded.
@@ -100,7 +108,7 @@ extension EncodedReply {
         return output.value(as: KeyValueOutput.self)
     }
 
-    /// For a command without a session that was not forwarded: only the replies of others are stored.
+    /// For a command that takes no stored reply.
     fileprivate var result: Result<KeyValueOutput, RaftError> {
         if let output { return .success(output) }
         if case .failure(let error) = self { return .failure(error) }

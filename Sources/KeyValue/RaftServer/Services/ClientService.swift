@@ -99,17 +99,24 @@ final class ClientService: Sendable {
         return PutResult(revision: revision, previousRevision: previous).encoded()
     }
 
-    /// Proposes a small, valid put that needs no session and no permission, without decoding it into a command. Returns false
-    /// for any other put.
+    /// Proposes a small, valid put that needs no permission, without decoding it into a command. Returns false for any other
+    /// put.
     private func putPlainly(_ call: ServerCall) -> Bool {
         guard call.request.count <= LargeWrites.smallBytes, !published.isRestricted else { return false }
-        let put = call.request.withUnsafeBytes { bytes -> (payload: [UInt8], forwards: Bool)? in
-            guard let (key, value, forwards) = PutRequest.fields(ofPlain: bytes), fitsPlainPut(key: key, value: value)
+        let put = call.request.withUnsafeBytes {
+            bytes -> (payload: [UInt8], session: SessionRequest?, forwards: Bool)? in
+            guard let put = PutRequest.fields(ofPlain: bytes), fitsPlainPut(key: put.key, value: put.value)
             else { return nil }
-            return (StoreCommand.encodedPut(key: key, value: value), forwards)
+            let command = StoreCommand.encodedPut(key: put.key, value: put.value)
+            guard let session = put.session else { return (command, nil, put.forwards) }
+            var payload: [UInt8] = []
+            payload.reserveCapacity(SessionRequest.headerSize + command.count)
+            session.encode(into: &payload)
+            payload += command
+            return (payload, session, put.forwards)
         }
         guard let put else { return false }
-        var options = ProposalOptions(call, forwards: put.forwards)
+        var options = ProposalOptions(call, forwards: put.forwards, session: put.session)
         options.trace = call.span?.context
         node.propose(payload: put.payload, options: options) { self.answer(plainPut: call, $0) }
         return true
@@ -124,7 +131,8 @@ final class ClientService: Sendable {
         answering(call) { call throws(RPCStatus) in
             let request = try PutRequest(decoding: call.request)
             settle(
-                result, of: .put(key: request.key, value: request.value), WriteContext(call, nil, request.forwards),
+                result, of: .put(key: request.key, value: request.value),
+                WriteContext(call, request.session, request.forwards),
                 isNamed: false, Self.encodePut)
         }
     }

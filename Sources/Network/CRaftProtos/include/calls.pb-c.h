@@ -330,23 +330,32 @@ struct  Raft__Client__V1__ProposeRequest
   ProtobufCBinaryData command;
   Raft__Client__V1__SessionRequest *session;
   /*
+   * Asks for the id of the entry that applies the command. Nodes before 0.9.0 ignore it.
+   */
+  protobuf_c_boolean wants_id;
+  /*
    * Whether a node that is not the leader forwards the request to it.
    */
   protobuf_c_boolean forward;
 };
 #define RAFT__CLIENT__V1__PROPOSE_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_request__descriptor) \
-    , {0,NULL}, NULL, 0 }
+    , {0,NULL}, NULL, 0, 0 }
 
 
 struct  Raft__Client__V1__ProposeResponse
 {
   ProtobufCMessage base;
   ProtobufCBinaryData output;
+  /*
+   * With wants_id: the entry that has applied the command, which is the first one for a repetition. 0 if it is not known.
+   */
+  uint64_t term;
+  uint64_t index;
 };
 #define RAFT__CLIENT__V1__PROPOSE_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_response__descriptor) \
-    , {0,NULL} }
+    , {0,NULL}, 0, 0 }
 
 
 /*
@@ -399,10 +408,14 @@ struct  Raft__Client__V1__ProposeBatchRequest
    */
   size_t n_sessions;
   uint64_t *sessions;
+  /*
+   * As in ProposeRequest, for all commands.
+   */
+  protobuf_c_boolean wants_ids;
 };
 #define RAFT__CLIENT__V1__PROPOSE_BATCH_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_batch_request__descriptor) \
-    , 0,NULL, 0,NULL }
+    , 0,NULL, 0,NULL, 0 }
 
 
 /*
@@ -464,10 +477,15 @@ struct  Raft__Client__V1__BatchResponse
    * Not 0 if further results did not fit. The node keeps them for ReadRest until the timeout of this call is over.
    */
   uint64_t rest;
+  /*
+   * With wants_ids: for each value, the term and the index as in ProposeResponse.
+   */
+  size_t n_ids;
+  uint64_t *ids;
 };
 #define RAFT__CLIENT__V1__BATCH_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__batch_response__descriptor) \
-    , 0,NULL, 0,NULL, 0 }
+    , 0,NULL, 0,NULL, 0, 0,NULL }
 
 
 /*

@@ -10,14 +10,19 @@ package struct ProposeBatchRequest: Hashable, Sendable {
     package var commands: [ArraySlice<UInt8>]
     /// One for each command.
     package var sessions: [SessionRequest]
+    /// Whether the response should name the entry of each command.
+    package var wantsIDs: Bool
 
-    package init(commands: [ArraySlice<UInt8>], sessions: [SessionRequest]) {
-        (self.commands, self.sessions) = (commands, sessions)
+    package init(commands: [ArraySlice<UInt8>], sessions: [SessionRequest], wantsIDs: Bool = false) {
+        self.commands = commands
+        self.sessions = sessions
+        self.wantsIDs = wantsIDs
     }
 
     package func encoded() -> [UInt8] {
         var message = Raft__Client__V1__ProposeBatchRequest()
         raft__client__v1__propose_batch_request__init(&message)
+        message.wants_ids = wantsIDs ? 1 : 0
         var numbers: [UInt64] = []
         numbers.reserveCapacity(3 * sessions.count)
         for request in sessions {
@@ -59,7 +64,7 @@ package struct ProposeBatchRequest: Hashable, Sendable {
                     session: SessionID(numbers[3 * $0]), sequence: numbers[3 * $0 + 1],
                     lowestUnanswered: numbers[3 * $0 + 2])
             }
-            return ProposeBatchRequest(commands: commands, sessions: sessions)
+            return ProposeBatchRequest(commands: commands, sessions: sessions, wantsIDs: message.pointee.wants_ids != 0)
         }
     }
 }
@@ -108,15 +113,21 @@ package struct BatchResponse: Hashable, Sendable {
     package var results: [Result<[UInt8], RPCStatus>]
     /// Names the results that follow; 0 if there are none.
     package var rest: UInt64
+    /// One for each result, as in ``ProposeResponse/id``. Empty if the node has named no entries.
+    package var ids: [LogID?]
 
-    package init(results: [Result<[UInt8], RPCStatus>], rest: UInt64 = 0) {
-        (self.results, self.rest) = (results, rest)
+    package init(results: [Result<[UInt8], RPCStatus>], rest: UInt64 = 0, ids: [LogID?] = []) {
+        self.results = results
+        self.rest = rest
+        self.ids = ids
     }
 
-    package func encoded() -> [UInt8] { Self.encode(results.map { $0.map { $0[...] } }, rest: rest) }
+    package func encoded() -> [UInt8] { Self.encode(results.map { $0.map { $0[...] } }, rest: rest, ids: ids) }
 
     /// Encodes a response whose results may share their memory.
-    package static func encode(_ results: [Result<ArraySlice<UInt8>, RPCStatus>], rest: UInt64) -> [UInt8] {
+    package static func encode(_ results: [Result<ArraySlice<UInt8>, RPCStatus>], rest: UInt64, ids: [LogID?] = [])
+        -> [UInt8]
+    {
         var message = Raft__Client__V1__BatchResponse()
         raft__client__v1__batch_response__init(&message)
         message.rest = rest
@@ -130,9 +141,18 @@ package struct BatchResponse: Hashable, Sendable {
         let values = results.lazy.map { result -> ArraySlice<UInt8> in
             if case .success(let bytes) = result { bytes } else { [] }
         }
-        return lending(values) { fields in
-            (message.values, message.n_values) = (fields.baseAddress, fields.count)
-            return ProtobufCodec.encode(message)
+        var numbers: [UInt64] = []
+        for id in ids {
+            numbers.append(id?.term.rawValue ?? 0)
+            numbers.append(id?.index.rawValue ?? 0)
+        }
+        return numbers.withUnsafeMutableBufferPointer { numbers in
+            message.ids = numbers.baseAddress
+            message.n_ids = numbers.count
+            return lending(values) { fields in
+                (message.values, message.n_values) = (fields.baseAddress, fields.count)
+                return ProtobufCodec.encode(message)
+            }
         }
     }
 
@@ -150,6 +170,14 @@ package struct BatchResponse: Hashable, Sendable {
                 }
                 response.results[Int(failure.position)] = .failure(failure.status)
             }
+            let numbers = UnsafeBufferPointer(start: message.pointee.ids, count: message.pointee.n_ids)
+            guard !numbers.isEmpty else { return response }
+            guard numbers.count == 2 * values.count else {
+                throw RPCStatus(
+                    .invalidArgument,
+                    "\(values.count) results have \(numbers.count) numbers for ids instead of two each")
+            }
+            response.ids = values.indices.map { LogID(wireTerm: numbers[2 * $0], index: numbers[2 * $0 + 1]) }
             return response
         }
     }

@@ -10,14 +10,21 @@ package struct ProposeRequest: Hashable, Sendable {
     package var session: SessionRequest?
     /// Whether a node that is not the leader forwards the request to it.
     package var forwards: Bool
-    package init(command: [UInt8], session: SessionRequest?, forwards: Bool) {
-        (self.command, self.session, self.forwards) = (command, session, forwards)
+    /// Whether the response should name the entry that has applied the command.
+    package var wantsID: Bool
+
+    package init(command: [UInt8], session: SessionRequest?, forwards: Bool, wantsID: Bool = false) {
+        self.command = command
+        self.session = session
+        self.forwards = forwards
+        self.wantsID = wantsID
     }
 
     package func encoded() -> [UInt8] {
         var (message, fields) = (Raft__Client__V1__ProposeRequest(), Raft__Client__V1__SessionRequest())
         raft__client__v1__propose_request__init(&message)
         message.forward = forwards ? 1 : 0
+        message.wants_id = wantsID ? 1 : 0
         if let session {
             raft__client__v1__session_request__init(&fields)
             (fields.session, fields.sequence) = (session.session.rawValue, session.sequence)
@@ -37,18 +44,28 @@ package struct ProposeRequest: Hashable, Sendable {
         ) {
             ProposeRequest(
                 command: ProtobufCodec.bytes($0.pointee.command), session: SessionRequest($0.pointee.session),
-                forwards: $0.pointee.forward != 0)
+                forwards: $0.pointee.forward != 0, wantsID: $0.pointee.wants_id != 0)
         }
     }
 }
 
 package struct ProposeResponse: Hashable, Sendable {
     package var output: [UInt8]
-    package init(output: [UInt8]) { self.output = output }
+    /// Nil if the request did not ask for it, or if a member before 0.9.0 has served it.
+    package var id: LogID?
+
+    package init(output: [UInt8], id: LogID? = nil) {
+        self.output = output
+        self.id = id
+    }
 
     package func encoded() -> [UInt8] {
         var message = Raft__Client__V1__ProposeResponse()
         raft__client__v1__propose_response__init(&message)
+        if let id {
+            message.term = id.term.rawValue
+            message.index = id.index.rawValue
+        }
         return ProtobufCodec.lending(output) { output in
             message.output = output
             return ProtobufCodec.encode(message)
@@ -56,9 +73,21 @@ package struct ProposeResponse: Hashable, Sendable {
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
-        output = try ProtobufCodec.decode(
+        self = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__client__v1__propose_response__unpack
-        ) { ProtobufCodec.bytes($0.pointee.output) }
+        ) {
+            ProposeResponse(
+                output: ProtobufCodec.bytes($0.pointee.output),
+                id: LogID(wireTerm: $0.pointee.term, index: $0.pointee.index))
+        }
+    }
+}
+
+extension LogID {
+    /// Nil for index 0, which no command has.
+    init?(wireTerm term: UInt64, index: UInt64) {
+        guard index != 0 else { return nil }
+        self.init(term: Term(term), index: LogIndex(index))
     }
 }
 

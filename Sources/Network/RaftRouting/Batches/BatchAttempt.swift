@@ -100,7 +100,7 @@ final class BatchAttempt: Sendable {
     }
 
     private func response(in bytes: [UInt8]) throws(RPCStatus) -> BatchResponse {
-        guard calls.count == 1 else { return try BatchResponse(decoding: bytes) }
+        guard calls.count == 1 else { return try lane.kind.results(in: bytes) }
         return BatchResponse(results: [.success(try lane.kind.result(in: bytes))])
     }
 

@@ -1,10 +1,11 @@
 package import Raft
 internal import RaftTransport
 
-/// The lanes of one group: one for commands, one for each consistency whose queries wait for nothing of their own, and one
+/// The lanes of one group: two for commands, one for each consistency whose queries wait for nothing of their own, and one
 /// for each method that writes a key.
 struct Lanes: Sendable {
     let commands: Lane
+    let commandsWithIDs: Lane
     private let linearizableQueries: Lane
     private let leaseQueries: Lane
     private let localQueries: Lane
@@ -13,6 +14,7 @@ struct Lanes: Sendable {
     init(_ options: RaftClientOptions, isOfGroup: Bool) {
         let rounds = Lane.Rules(.rounds, attemptTimeout: options.readAttemptTimeout)
         commands = Lane(.commands, rounds)
+        commandsWithIDs = Lane(.commandsWithIDs, rounds)
         linearizableQueries = Lane(.queries(.linearizable), rounds)
         leaseQueries = Lane(.queries(.lease), rounds)
         localQueries = Lane(.queries(.local), rounds)

@@ -5,6 +5,8 @@ internal import RaftTransport
 enum LaneKind: Sendable {
     /// A call is a program's command, and its result is the output.
     case commands
+    /// A call is a program's command, and its result is an encoded `ProposeResponse`, which names the entry.
+    case commandsWithIDs
     /// A call is a program's query, and its result is the answer.
     case queries(ReadConsistency)
     /// A call is a request of this method without its session, and its result is the response.
@@ -22,7 +24,7 @@ enum LaneKind: Sendable {
     /// Every release has this method.
     var method: Method {
         switch self {
-        case .commands: ClientMethods.propose
+        case .commands, .commandsWithIDs: ClientMethods.propose
         case .queries: ClientMethods.ask
         case .writes(let method): method
         }
@@ -31,6 +33,8 @@ enum LaneKind: Sendable {
     func request(for call: Lane.Call, in session: SessionRequest?) -> [UInt8] {
         switch self {
         case .commands: ProposeRequest(command: call.bytes, session: session, forwards: false).encoded()
+        case .commandsWithIDs:
+            ProposeRequest(command: call.bytes, session: session, forwards: false, wantsID: true).encoded()
         case .queries(let consistency):
             AskRequest(name: call.name, query: call.bytes, consistency: consistency).encoded()
         case .writes: WriteBatchRequest.adding(session, to: call.bytes)
@@ -41,7 +45,7 @@ enum LaneKind: Sendable {
         switch self {
         case .commands: try ProposeResponse(decoding: response).output
         case .queries: try AskResponse(decoding: response).answer
-        case .writes: response
+        case .commandsWithIDs, .writes: response
         }
     }
 
@@ -50,7 +54,7 @@ enum LaneKind: Sendable {
         switch self {
         case .commands: ProposeResponse(output: result).encoded()
         case .queries: AskResponse(answer: result, index: 0).encoded()
-        case .writes: result
+        case .commandsWithIDs, .writes: result
         }
     }
 
@@ -58,7 +62,7 @@ enum LaneKind: Sendable {
 
     var batchMethod: Method {
         switch self {
-        case .commands: ClientMethods.proposeBatch
+        case .commands, .commandsWithIDs: ClientMethods.proposeBatch
         case .queries: ClientMethods.askBatch
         case .writes: ClientMethods.writeBatch
         }
@@ -68,6 +72,8 @@ enum LaneKind: Sendable {
     func batchRequest(for calls: ArraySlice<Lane.Call>, in sessions: [SessionRequest]) -> [UInt8] {
         switch self {
         case .commands: ProposeBatchRequest(commands: calls.map { $0.bytes[...] }, sessions: sessions).encoded()
+        case .commandsWithIDs:
+            ProposeBatchRequest(commands: calls.map { $0.bytes[...] }, sessions: sessions, wantsIDs: true).encoded()
         case .queries(let consistency):
             AskBatchRequest(names: calls.map(\.name), queries: calls.map(\.bytes), consistency: consistency).encoded()
         case .writes(let method) where sessions.isEmpty:
@@ -75,5 +81,16 @@ enum LaneKind: Sendable {
         case .writes(let method):
             WriteBatchRequest(method, requests: zip(calls, sessions).map { request(for: $0, in: $1)[...] }).encoded()
         }
+    }
+
+    /// Decodes the response to a batch, with the results that its calls would have got alone.
+    func results(in batchResponse: [UInt8]) throws(RPCStatus) -> BatchResponse {
+        var response = try BatchResponse(decoding: batchResponse)
+        guard case .commandsWithIDs = self else { return response }
+        for case (let position, .success(let output)) in response.results.enumerated() {
+            let id = response.ids.isEmpty ? nil : response.ids[position]
+            response.results[position] = .success(ProposeResponse(output: output, id: id).encoded())
+        }
+        return response
     }
 }

@@ -36,7 +36,7 @@ package final class CallRouter: Sendable {
     ) {
         let generations = ClientGenerations(endpoints: endpoints, timeout: options.bounded.timeout)
         var connector: any Connector = TLSConnector(
-            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, reloads: options.reloadsCertificates,
+            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton,
             generations: generations)
         if let name { connector = GroupConnector(group: name, base: connector) }
         self.init(

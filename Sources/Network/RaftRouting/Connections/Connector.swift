@@ -78,18 +78,18 @@ extension RPCConnection: Channel, DirectChannel {
 struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
-    var reloads = false
     var generations: ClientGenerations?
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
     ) async throws(RPCStatus) -> any Channel {
-        if reloads { tls.reloadIfChanged() }
+        // A client that runs for long outlives the replacement of its certificate.
+        tls.reloadIfChanged()
         let generations = generations?.watch(for: purpose)
         do {
             let connection = try await RPCConnection.connectEagerly(
                 to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout, generations: generations)
-            connection.moveBeforeExpiry(reloads: reloads)
+            connection.moveBeforeExpiry(reloads: true)
             return connection
         } catch {
             generations?.failed(at: endpoint)

@@ -4,9 +4,6 @@
 /// let isReserved = try await shop.actor(Inventory.self, "tea").send(Reserve(count: 2))
 /// ```
 public final class ActorClient<Service: ActorService>: Sendable {
-    /// Timeouts, sessions and the choice of hosts.
-    public typealias Options = ClusterClient<ActorGroup<Service>>.Options
-
     private let hosts: ClusterClient<ActorGroup<Service>>
     private let groups: [ClusterClient<ActorGroup<Service>>]
     private let inspector: ActorInspector<Service>
@@ -14,14 +11,15 @@ public final class ActorClient<Service: ActorService>: Sendable {
     /// Connects with the first call. Call ``close()`` in the end, or use ``withActorClient(_:endpoints:tls:options:_:)``.
     ///
     /// The parameters and errors are those of `ClusterClient.init(endpoints:tls:options:)`. Any one host is enough.
-    public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
+    public convenience init(endpoints: [String], tls: TLSFiles, options: RaftClientOptions = .init()) throws(RaftError)
+    {
         let read: @Sendable () throws(RaftError) -> TLSContext = { () throws(RaftError) in try TLSContext(tls) }
         try self.init(endpoints: endpoints, options: options, client: read, administrator: read)
     }
 
     /// - Parameter administrator: reads the certificate for lists, once one is asked for.
     package init(
-        endpoints: [String], options: Options, client: () throws(RaftError) -> TLSContext,
+        endpoints: [String], options: RaftClientOptions, client: () throws(RaftError) -> TLSContext,
         administrator: @escaping @Sendable () throws(RaftError) -> TLSContext
     ) throws(RaftError) {
         let layout = try GroupLayout(of: Service.self)
@@ -79,7 +77,7 @@ public final class ActorClient<Service: ActorService>: Sendable {
 ///
 /// The parameters and errors are those of ``ActorClient/init(endpoints:tls:options:)``.
 public func withActorClient<Service: ActorService, Value>(
-    _: Service.Type, endpoints: [String], tls: TLSFiles, options: ActorClient<Service>.Options = .init(),
+    _: Service.Type, endpoints: [String], tls: TLSFiles, options: RaftClientOptions = .init(),
     _ body: (ActorClient<Service>) async throws -> Value
 ) async throws -> Value {
     let client = try ActorClient<Service>(endpoints: endpoints, tls: tls, options: options)

@@ -121,7 +121,7 @@ extension CallRouter {
     /// For an ``ActorInspector``.
     package convenience init(inspecting endpoints: [String], tls: TLSContext, timeout: Duration) {
         var options = RaftClientOptions()
-        (options.timeout, options.reloadsCertificates) = (timeout, true)
+        options.timeout = timeout
         // A large state takes its time, and each attempt is audited.
         options.readAttemptTimeout = max(options.readAttemptTimeout, timeout / 2)
         options.keepsAttemptsOpen = true

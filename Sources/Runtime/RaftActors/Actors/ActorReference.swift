@@ -43,7 +43,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
                 throw RaftClientError(.refused, error.message)
             }
             let span = group.tracer?.begin("\(Target.kind)/\(Message.name)")
-            let output = try await group.propose(encoded: encoded.bytes, in: span, timeout: timeout)[...]
+            let output = try await group.write(encoded: encoded.bytes, in: span, timeout: timeout)[...]
             if let reason = ClientMessage.refusal(in: output) { throw RaftClientError(.refused, reason) }
             do throws(RaftError) { return try encoded.reply(in: output) } catch {
                 throw RaftClientError(.outcomeUnknown, error.message)
@@ -61,10 +61,10 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
     }
 
     /// Returns the answer to a query.
-    public func read<Asked: ActorQuery<Target>>(
+    public func query<Asked: ActorQuery<Target>>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer {
-        do { return try await group.read(question(query), consistency, timeout: timeout) } catch {
+        do { return try await group.query(question(query), consistency, timeout: timeout) } catch {
             throw naming(error, Asked.name)
         }
     }

@@ -30,17 +30,17 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
     public func send(
         _ name: String, json: String = "{}", key: String? = nil, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
-        try await send(message(named: name, json: json), key: key, timeout: timeout)
+        try await send(decodedMessage(named: name, json: json), key: key, timeout: timeout)
     }
 
     /// Returns the answer to a query as JSON. It never sends a message, even if one has this name.
-    public func read(
+    public func query(
         _ name: String, json: String = "{}", _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
-        try await read(query(named: name, json: json), consistency, timeout: timeout)
+        try await query(decodedQuery(named: name, json: json), consistency, timeout: timeout)
     }
 
-    package func message(
+    package func decodedMessage(
         named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
     ) throws(RaftClientError) -> any ActorMessage {
         do { return try Service.message(named: name, of: kind, json: json, dates: dates) } catch {
@@ -48,7 +48,7 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         }
     }
 
-    package func query(
+    package func decodedQuery(
         named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
     ) throws(RaftClientError) -> any ActorQuery {
         do { return try Service.query(named: name, of: kind, json: json, dates: dates) } catch {
@@ -66,10 +66,10 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         }
     }
 
-    package func read<Asked: ActorQuery>(
+    package func query<Asked: ActorQuery>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> String {
-        let answer = try await group.actor(Asked.Target.self, id).read(query, consistency, timeout: timeout)
+        let answer = try await group.actor(Asked.Target.self, id).query(query, consistency, timeout: timeout)
         do { return try CodedValue.json(answer, style: style) } catch {
             throw RaftClientError(.refused, "its answer is no JSON: \(error.message)")
                 .about(ActorNames.query(Asked.name, of: kind, id))

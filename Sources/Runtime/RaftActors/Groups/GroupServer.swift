@@ -211,10 +211,9 @@ package final class GroupServer<Node: HostedNode>: Sendable {
     ///
     /// - Parameter carrier: one of the methods of ``localCalls``.
     package func routers(over carrier: Method) -> @Sendable () -> CallRouter {
-        var options = ClusterClient<Machine>.Options()
-        options.usesSessions = Machine.sessions != .none
+        let options = RaftClientOptions().forCalls(to: Machine.self)
         let connector = HostConnector(server: self, carrier: carrier)
-        return { [endpoint = host.id.endpoint, runtime = resources.runtime, options = options.ofRouter] in
+        return { [endpoint = host.id.endpoint, runtime = resources.runtime] in
             CallRouter(endpoints: [endpoint], connector: connector, options: options, on: runtime)
         }
     }

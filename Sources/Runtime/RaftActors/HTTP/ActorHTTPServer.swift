@@ -128,7 +128,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         if request.call.isQuery {
             result = try await router.answer(to: AskRequest(request, bytes), timeout: request.timeout, trace: trace)
         } else {
-            result = try await router.propose(bytes, timeout: request.timeout, trace: trace)
+            result = try await router.write(command: bytes, timeout: request.timeout, trace: trace)
         }
         call.succeed(try call.json(of: result, traps))
     }
@@ -145,7 +145,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
                 let next = try await client.change(of: query, after: last, until: deadline)
                 last = next
                 await call.send(event: "data: \(try call.json(of: next.answer, traps(group)))\n\n")
-            } catch let error as RaftClientError where error.code == .unavailable && last != nil {
+            } catch let error as RaftClientError where error.code == .deadlineExceeded && last != nil {
                 // A client must be able to tell an unchanged answer from a host that is cut off.
                 _ = try await client.router.ask(query, timeout: call.request.timeout)
                 await call.send(event: ":\n\n")

@@ -9,7 +9,7 @@ extension ActorClient {
     ///     else `/etc/raft/context.json`.
     ///   - options: timeouts, sessions and the choice of hosts.
     /// - Throws: `RaftError.Code.invalidConfiguration` if the file or its certificate is missing or wrong.
-    public convenience init(context: String? = nil, options: Options = Options()) throws(RaftError) {
+    public convenience init(context: String? = nil, options: RaftClientOptions = .init()) throws(RaftError) {
         let cluster = try ClusterContext.ofClient(context)
         try self.init(
             endpoints: cluster.endpoints, options: options,
@@ -22,7 +22,7 @@ extension ActorClient {
 ///
 /// The parameters and errors are those of `ActorClient.init(context:options:)`.
 public func withActorClient<Service: ActorService, Value>(
-    _: Service.Type, context: String? = nil, options: ActorClient<Service>.Options = .init(),
+    _: Service.Type, context: String? = nil, options: RaftClientOptions = .init(),
     _ body: (ActorClient<Service>) async throws -> Value
 ) async throws -> Value {
     let client = try ActorClient<Service>(context: context, options: options)

@@ -54,7 +54,7 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
         }
         let context = try options.loadContext()
         let tls = try context.tls(.client).context
-        var settings = ActorClient<Program>.Options()
+        var settings = RaftClientOptions()
         settings.timeout = options.timeout.duration
         let client = try ActorClient<Program>(
             endpoints: context.endpoints, options: settings, client: { tls }, administrator: { tls })
@@ -68,10 +68,10 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
 
     private func call(_ actor: AnyActorReference<Program>, with fields: String) async throws -> String {
         if try isQuery {
-            let query = try decoded { try actor.query(named: name, json: fields, dates: $0) }
-            return try await actor.read(query)
+            let query = try decoded { try actor.decodedQuery(named: name, json: fields, dates: $0) }
+            return try await actor.query(query)
         }
-        let message = try decoded { try actor.message(named: name, json: fields, dates: $0) }
+        let message = try decoded { try actor.decodedMessage(named: name, json: fields, dates: $0) }
         return try await actor.send(message, key: key)
     }
 

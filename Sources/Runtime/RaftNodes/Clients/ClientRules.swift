@@ -36,14 +36,14 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     /// Accepts the commands for which `isAllowed` returns true, given the identity in the caller's certificate.
     public mutating func allowCommands(
         if isAllowed: @escaping @Sendable (Machine.Command, Principal) -> Bool = { _, _ in true }
-    ) where Machine.Output: ReplicatedOutput {
+    ) {
         allowCommands(inGroupIf: { isAllowed($1, $2) })
     }
 
     /// Like ``allowCommands(if:)``, for a host whose groups have different rules. On a single node the name is empty.
     public mutating func allowCommands(
         inGroupIf isAllowed: @escaping @Sendable (_ group: String, Machine.Command, Principal) -> Bool
-    ) where Machine.Output: ReplicatedOutput {
+    ) {
         allowsCommand = isAllowed
     }
 

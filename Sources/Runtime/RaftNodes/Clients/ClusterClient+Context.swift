@@ -9,7 +9,7 @@ extension ClusterClient {
     ///     else `/etc/raft/context.json`.
     ///   - options: timeouts, sessions and the choice of nodes.
     /// - Throws: `RaftError.Code.invalidConfiguration` if the file or its certificate is missing or wrong.
-    public convenience init(context: String? = nil, options: Options = Options()) throws(RaftError) {
+    public convenience init(context: String? = nil, options: RaftClientOptions = .init()) throws(RaftError) {
         let cluster = try ClusterContext.ofClient(context)
         self.init(checked: cluster.endpoints, tls: try cluster.clientTLS(.client), options: options)
     }
@@ -19,7 +19,7 @@ extension ClusterClient {
 ///
 /// The parameters and errors are those of `ClusterClient.init(context:options:)`.
 public func withClusterClient<Machine: StateMachine, Value>(
-    _: Machine.Type, context: String? = nil, options: ClusterClient<Machine>.Options = .init(),
+    _: Machine.Type, context: String? = nil, options: RaftClientOptions = .init(),
     _ body: (ClusterClient<Machine>) async throws -> Value
 ) async throws -> Value {
     let client = try ClusterClient<Machine>(context: context, options: options)

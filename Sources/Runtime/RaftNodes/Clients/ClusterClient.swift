@@ -7,33 +7,11 @@ internal import RaftTransport
 /// It finds the leader, and repeats calls through elections and lost connections. A command is applied at most once, however
 /// often it is sent. The nodes decide what they accept: see ``ClientRules``.
 public final class ClusterClient<Machine: StateMachine>: Sendable {
-    /// The settings of a client.
-    public struct Options: Sendable {
-        /// The default timeout of a call, including repetitions.
-        public var timeout: Duration = .seconds(10)
-        /// Whether commands are sent in sessions. Without them, a command whose result is lost cannot be repeated. Turn it
-        /// off for a state machine without `StateMachine.sessions`.
-        public var usesSessions = true
-        /// Whether queries go to all endpoints in turn, instead of the leader or the nearest node.
-        public var spreadsReads = false
-        /// Begins a span for each command and each `read`; nil for none. Nodes with a tracer continue the trace.
-        public var tracer: (any CallTracer)?
-        public init() {}
-
-        package var ofRouter: RaftClientOptions {
-            var all = RaftClientOptions()
-            all.timeout = timeout
-            all.usesSessions = usesSessions
-            all.spreadsReads = spreadsReads
-            all.reloadsCertificates = true
-            all.keepsAttemptsOpen = true
-            return all
-        }
-    }
-
     package let client: CallRouter
     private let waits: WaitConnections
     private let groupName: String?
+    /// Nil if outputs cannot be sent.
+    private let outputs: OutputCodec<Machine.Output>?
     package let tracer: (any CallTracer)?
     private var timeout: Duration { client.options.timeout }
     package var router: CallRouter { client.router(of: groupName) }
@@ -46,21 +24,29 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     ///   - options: timeouts, sessions and the choice of nodes.
     /// - Throws: `RaftError.Code.transport` for a certificate that cannot be used, `RaftError.Code.invalidConfiguration`
     ///   without endpoints.
-    public convenience init(endpoints: [String], tls: TLSFiles, options: Options = Options()) throws(RaftError) {
+    public convenience init(endpoints: [String], tls: TLSFiles, options: RaftClientOptions = .init()) throws(RaftError)
+    {
         try CallRouter.check(endpoints: endpoints)
         self.init(checked: endpoints, tls: try TLSContext(tls), options: options)
     }
 
-    package convenience init(checked endpoints: [String], tls: TLSContext, options: Options) {
-        self.init(tracer: options.tracer) { CallRouter(endpoints: endpoints, tls: tls, options: options.ofRouter) }
+    package convenience init(checked endpoints: [String], tls: TLSContext, options: RaftClientOptions) {
+        let routing = options.forCalls(to: Machine.self)
+        self.init(tracer: options.tracer) { CallRouter(endpoints: endpoints, tls: tls, options: routing) }
     }
 
     package init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {
         self.tracer = tracer
-        (client, waits, groupName) = (connect(), WaitConnections(connect: connect), nil)
+        client = connect()
+        waits = WaitConnections(connect: connect)
+        groupName = nil
+        outputs = OutputCodec<Machine.Output>.found
     }
 
-    package init(_ other: ClusterClient<some StateMachine>, group: String) {
+    /// - Parameter outputs: saves the search for the codec.
+    package init(_ other: ClusterClient<some StateMachine>, group: String, outputs: OutputCodec<Machine.Output>? = nil)
+    {
+        self.outputs = outputs ?? OutputCodec<Machine.Output>.found
         client = other.client
         waits = other.waits
         groupName = group
@@ -72,7 +58,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// All groups share this client's connections, and end with it. A group gets a session with its first command.
     ///
     /// Calls are fastest if the client reaches all hosts at their addresses in `hosts`.
-    public func group(_ name: String) -> ClusterClient { ClusterClient(self, group: name) }
+    public func group(_ name: String) -> ClusterClient { ClusterClient(self, group: name, outputs: outputs) }
 
     /// Closes the client's sessions and connections. Pending calls fail.
     ///
@@ -86,30 +72,61 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         await waits.close()
     }
 
-    /// Replicates a command, and returns its output.
+    /// Applies a command once, and returns its output: a `ReplicatedOutput`, `Void`, a `Codable` value or a `Result` of these.
     ///
     /// - Throws: `RaftClientError.Code.outcomeUnknown` if no result arrived in time, but the command may be applied. After
-    ///   any other error it had no effect.
+    ///   any other error it had no effect. `RaftClientError.Code.refused` for any other type of output.
     @discardableResult
-    public func propose(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
+    public func write(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
         -> Machine.Output
-    where Machine.Output: ReplicatedOutput {
+    {
+        try await written(command, timeout)
+    }
+
+    /// `write` for a state machine whose `apply` returns a `Result`. The compiler warns if it is ignored.
+    public func write<Success, Failure>(_ command: Machine.Command, timeout: Duration? = nil)
+        async throws(RaftClientError) -> Machine.Output where Machine.Output == Result<Success, Failure>
+    {
+        try await written(command, timeout)
+    }
+
+    /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
+    /// `ReadConsistency.atLeast(_:)` to read this write at any member, or use it as a fencing token.
+    ///
+    /// - Throws: the errors of `write`. A member before 0.9.0 applies the command but cannot name the entry; the code is then
+    ///   `RaftClientError.Code.outcomeUnknown`.
+    public func writeWithID(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
+        -> (output: Machine.Output, id: LogID)
+    {
+        guard let outputs else { throw Self.uncodableOutput }
         let span = tracer?.begin(ClientMethods.propose.name)
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
-        let output = try await propose(encoded: bytes, in: span, timeout: timeout)
-        do { return try Machine.Output(decoding: output[...]) } catch {
-            throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
+        let result: (output: [UInt8], id: LogID)
+        do { result = try await router.writeWithID(command: bytes, timeout: timeout, trace: span?.context) } catch {
+            span?.end(failure: error.message)
+            throw error
         }
+        span?.end(failure: nil)
+        return (try Self.output(in: result.output, outputs), result.id)
+    }
+
+    private func written(_ command: Machine.Command, _ timeout: Duration?) async throws(RaftClientError)
+        -> Machine.Output
+    {
+        guard let outputs else { throw Self.uncodableOutput }
+        let span = tracer?.begin(ClientMethods.propose.name)
+        var bytes: [UInt8] = []
+        command.encode(into: &bytes)
+        return try Self.output(in: try await write(encoded: bytes, in: span, timeout: timeout), outputs)
     }
 
     /// Ends the span, and returns the bytes of the output.
-    package func propose(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?)
-        async throws(RaftClientError)
-        -> [UInt8]
+    package func write(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?)
+        async throws(RaftClientError) -> [UInt8]
     {
         let output: [UInt8]
-        do { output = try await router.propose(bytes, timeout: timeout, trace: span?.context) } catch {
+        do { output = try await router.write(command: bytes, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
             throw error
         }
@@ -117,8 +134,22 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         return output
     }
 
+    private static var uncodableOutput: RaftClientError {
+        RaftClientError(
+            .refused,
+            "the command was not sent, because its output \(Machine.Output.self) cannot be encoded; make it Codable")
+    }
+
+    private static func output(in bytes: [UInt8], _ codec: OutputCodec<Machine.Output>) throws(RaftClientError)
+        -> Machine.Output
+    {
+        do { return try codec.decode(bytes[...]) } catch {
+            throw RaftClientError(.outcomeUnknown, "the command was applied, but its output cannot be read: \(error)")
+        }
+    }
+
     /// Returns the answer to a query.
-    public func read<Asked: Query>(
+    public func query<Asked: Query>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> Asked.Answer where Asked.Machine == Machine {
         let request = try Self.request(query, consistency)
@@ -135,7 +166,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// Waits until the answer to a query meets a condition. The node sends an answer only when it has changed.
     ///
     /// `timeout` is the longest time to wait. With nil the call also outlasts any time without a cluster.
-    /// - Throws: `RaftClientError.Code.unavailable` after the timeout, `RaftClientError.Code.cancelled`, or a refusal.
+    /// - Throws: `RaftClientError.Code.deadlineExceeded` after the timeout, or `RaftClientError.Code.unavailable` if no node
+    ///   has answered at all; `RaftClientError.Code.cancelled`, or a refusal.
     @discardableResult
     public func until<Asked: Query>(
         _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -180,7 +212,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         if let last, ![.linearizable, .lease].contains(request.consistency) {
             request.consistency = .atLeast(last.index)
         }
-        var failure = RaftClientError(.unavailable, "the answer was not the wanted one in time")
+        var failure = RaftClientError(.deadlineExceeded, "the answer was not the wanted one in time")
         while true {
             guard !Task.isCancelled else { throw RaftClientError(.cancelled, "the calling task was cancelled") }
             let longest = timeout + ClientMethods.longestPoll
@@ -221,7 +253,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 ///
 /// The parameters and errors are those of ``ClusterClient/init(endpoints:tls:options:)``.
 public func withClusterClient<Machine: StateMachine, Value>(
-    _: Machine.Type, endpoints: [String], tls: TLSFiles, options: ClusterClient<Machine>.Options = .init(),
+    _: Machine.Type, endpoints: [String], tls: TLSFiles, options: RaftClientOptions = .init(),
     _ body: (ClusterClient<Machine>) async throws -> Value
 ) async throws -> Value {
     let client = try ClusterClient<Machine>(endpoints: endpoints, tls: tls, options: options)

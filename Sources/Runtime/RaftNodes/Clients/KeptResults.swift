@@ -10,10 +10,17 @@ package final class KeptResults: Sendable {
         // @unchecked: changed only before it is kept.
         fileprivate let principal: Principal
         fileprivate private(set) var results: [Responder.CallResult] = []
+        /// See ``Responder/entries``.
+        fileprivate let entries: [AppliedEntry]
         private let memory: MemoryShare?
         private var byteCount = 0
 
-        init(of call: ServerCall) { (principal, memory) = (call.principal, call.answerMemory) }
+        init(of call: ServerCall, entries: [AppliedEntry]) {
+            principal = call.principal
+            memory = call.answerMemory
+            self.entries = entries
+        }
+
         deinit { memory?.change(by: -byteCount) }
 
         /// Returns what it has kept: a failure if there is no memory.
@@ -47,10 +54,10 @@ package final class KeptResults: Sendable {
     func serve(_ call: ServerCall) throws(RPCStatus) {
         let number = try ReadRestRequest(decoding: call.request).rest
         let rest = rests.withLock { $0[number]?.principal == call.principal ? $0.removeValue(forKey: number) : nil }
-        guard let results = rest?.results else {
+        guard let results = rest?.results, let entries = rest?.entries else {
             throw RPCStatus(
                 .notFound, "this node keeps no results \(number) for \(call.principal); ask for them sooner")
         }
-        Responder(call: call, kept: self).respond(count: results.count) { results[$0] }
+        Responder(call: call, kept: self, entries: entries).respond(count: results.count) { results[$0] }
     }
 }

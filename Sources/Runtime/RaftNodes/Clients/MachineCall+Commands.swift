@@ -4,10 +4,12 @@ internal import RaftTransport
 extension MachineCall {
     func propose() throws(RPCStatus) {
         guard acceptsCommands, let outputs = service.outputs else { throw denial("send commands") }
-        let (requests, forwards) = try commands()
+        let (requests, forwards, wantsIDs) = try commands()
         observed?.begin { list in requests.map { list.position(ofCommand: $0.command) } }
         try call.count(as: requests.count)
-        let (traps, responder) = (node.traps, responder)
+        let traps = node.traps
+        let entries = wantsIDs ? requests.map { _ in AppliedEntry() } : []
+        let responder = Responder(call: call, kept: service.kept, observed: observed, entries: entries)
         let scope = BatchScope(count: requests.count, traps) { [caller] in
             TrapSubject(requests[$0].command, of: Machine.Command.self).from(caller)
         }
@@ -26,7 +28,9 @@ extension MachineCall {
                     if let held = traps?.refusal(of: request.command, for: Machine.self) {
                         throw RPCStatus(held)
                     }
-                    commands.append(try admit(request, noting: &decoded, buffer: &buffer))
+                    var command = try admit(request, noting: &decoded, buffer: &buffer)
+                    if wantsIDs { command.entry = entries[position] }
+                    commands.append(command)
                     refusals.append(nil)
                 } catch {
                     refusals.append(error)
@@ -36,21 +40,22 @@ extension MachineCall {
         var options = ProposalOptions(call, forwards: forwards)
         options.trace = observed?.trace
         let batch = AdmittedBatch(commands: commands, refusals: refusals)
-        guard let screen, let decoded else { return propose(batch, options, outputs, scope) }
+        guard let screen, let decoded else { return propose(batch, options, outputs, scope, responder) }
         screen(decoded, batch.commands.map(\.session)) { [self, options] result in
             switch result {
             case .failure(let error): responder.fail(RPCStatus(error))
             case .success(let further):
-                loop.post(Block { [self] in propose(batch.refusing(further), options, outputs, scope) })
+                loop.post(Block { [self] in propose(batch.refusing(further), options, outputs, scope, responder) })
             }
         }
     }
 
     private func propose(
-        _ batch: AdmittedBatch, _ options: ProposalOptions, _ outputs: OutputCodec<Machine.Output>, _ scope: BatchScope
+        _ batch: AdmittedBatch, _ options: ProposalOptions, _ outputs: OutputCodec<Machine.Output>, _ scope: BatchScope,
+        _ responder: Responder
     ) {
         node.propose(batch.commands, for: caller, options: options, encode: outputs.encode) {
-            [refusals = batch.refusals, responder, loop] replies in
+            [refusals = batch.refusals, loop] replies in
             // Stored replies need none of the program's code, and so no other thread.
             if replies.allSatisfy({ if case .stored = $0 { true } else { false } }) {
                 return responder.respond(replies, besides: refusals, scope)
@@ -64,14 +69,15 @@ extension MachineCall {
         }
     }
 
-    private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool) {
+    private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool, wantsIDs: Bool) {
         guard call.method.id == ClientMethods.proposeBatch.id else {
             let request = try ProposeRequest(decoding: call.request)
             let command = ReceivedCommand(command: ([0] + request.command).dropFirst(), session: request.session)
-            return ([command], request.forwards)
+            return ([command], request.forwards, request.wantsID)
         }
         let batch = try ProposeBatchRequest(decoding: call.request)
-        return (zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }, false)
+        let commands = zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }
+        return (commands, false, batch.wantsIDs)
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.

@@ -9,7 +9,7 @@ package final class MachineService<Machine: StateMachine>: Sendable {
     /// Whether the callers are the programs on hosts, which may send every command and every listed query.
     package let isForHosts: Bool
     /// Nil if outputs cannot be sent.
-    let outputs = OutputCodec<Machine.Output>.declared
+    let outputs = OutputCodec<Machine.Output>.found
     package let audit: AuditLog
     package let kept: KeptResults
     /// Returns what the commands of a call must pass before they enter the log; nil if they all may.

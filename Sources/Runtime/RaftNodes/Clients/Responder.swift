@@ -13,6 +13,8 @@ struct Responder: Sendable {
     let call: ServerCall
     let kept: KeptResults
     var observed: ObservedCall?
+    /// One for each command; empty unless the client wants their ids.
+    var entries: [AppliedEntry] = []
 
     func fail(_ status: RPCStatus) {
         observed?.fail(status)
@@ -24,7 +26,8 @@ struct Responder: Sendable {
     ///   - result: called in order. Each result is counted in the caller's memory before the next one is made.
     func respond(count: Int, at index: LogIndex = 0, _ result: (_ position: Int) -> CallResult) {
         switch call.method.id {
-        case ClientMethods.propose.id: answer(result(0)) { ProposeResponse(output: $0).encoded() }
+        case ClientMethods.propose.id:
+            answer(result(0)) { ProposeResponse(output: $0, id: entries.first?.id).encoded() }
         case ClientMethods.ask.id, ClientMethods.awaitChange.id:
             answer(result(0)) { AskResponse(answer: $0, index: index).encoded() }
         default: call.respond(batch(count: count, result))
@@ -53,7 +56,7 @@ struct Responder: Sendable {
             if position == 0 || byteCount <= Self.responseBytes {
                 results.append(result)
             } else {
-                if rest == nil { rest = KeptResults.Rest(of: call) }
+                if rest == nil { rest = KeptResults.Rest(of: call, entries: Array(entries.dropFirst(position))) }
                 result = rest?.append(result) ?? result
             }
             observed?.end(position, with: result)
@@ -61,7 +64,8 @@ struct Responder: Sendable {
         }
         // Kept results were counted with their batch.
         if call.method.id != ClientMethods.readRest.id { call.count(failures: failures) }
-        return BatchResponse.encode(results, rest: rest.map { kept.keep($0, for: call.timeout) } ?? 0)
+        let ids = entries.isEmpty ? [] : entries[..<results.count].map(\.id)
+        return BatchResponse.encode(results, rest: rest.map { kept.keep($0, for: call.timeout) } ?? 0, ids: ids)
     }
 }
 

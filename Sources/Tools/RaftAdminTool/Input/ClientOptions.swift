@@ -95,7 +95,7 @@ package struct ClientOptions: ParsableArguments {
         on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) -> AdminClient {
         var options = options
-        (options.timeout, options.reloadsCertificates) = (timeout, true)
+        options.timeout = timeout
         let tls = try context.tls(role, admitsRevoked: admitsRevoked).context
         return AdminClient(
             CallRouter(endpoints: context.endpoints, inGroup: inGroup, tls: tls, group: group, options: options))

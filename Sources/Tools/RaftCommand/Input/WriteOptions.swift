@@ -43,7 +43,7 @@ extension KeyValueClient {
         spreadsReads: Bool = false,
         forwardsWrites: Bool = false, on group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(Failure) {
-        var options = Options()
+        var options = RaftClientOptions()
         (options.usesSessions, options.spreadsReads, options.forwardsWrites) = (
             usesSessions, spreadsReads, forwardsWrites
         )

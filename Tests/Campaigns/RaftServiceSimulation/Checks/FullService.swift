@@ -26,7 +26,7 @@ struct FullService {
             payments += numbers
             effects.append(numbers[0])
             world.client.insist(in: SimulatedBank.group(of: id)) {
-                _ = try await $0.actor(BankAccount.self, id).read(BankAccount.Balance())
+                _ = try await $0.actor(BankAccount.self, id).query(BankAccount.Balance())
             }
         }
         try world.wait("N1", within: Self.limit) {

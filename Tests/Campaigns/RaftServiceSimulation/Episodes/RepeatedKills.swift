@@ -35,7 +35,7 @@ struct RepeatedKills: Episode {
         case .slowQuery:
             world.program.isNextQuerySlow = true
             world.client.insist(in: SimulatedBank.group(of: account)) {
-                _ = try await $0.actor(BankAccount.self, account).read(BankAccount.Balance())
+                _ = try await $0.actor(BankAccount.self, account).query(BankAccount.Balance())
             }
             return try awaitHost { $0.slowQueryCount > 0 }
         }

@@ -30,8 +30,9 @@ final class BankClient: @unchecked Sendable {
         tasks = SimulatedTasks(of: lifetime, on: loop, in: world)
         let connector = ClientConnector(world: world, tasks: tasks, principal: world.teller)
         let endpoints = world.addresses.valuesByKey.shuffled(using: &world.random)
+        let options = RaftClientOptions().forCalls(to: ActorGroup<SimulatedBank>.self)
         client = try Client { [runtime = tasks.runtime] in
-            CallRouter(endpoints: endpoints, connector: connector, options: Client.Options().ofRouter, on: runtime)
+            CallRouter(endpoints: endpoints, connector: connector, options: options, on: runtime)
         }
     }
 

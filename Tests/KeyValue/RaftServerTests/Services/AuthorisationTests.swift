@@ -142,7 +142,7 @@ struct AuthorisationTests {
     func readsOnly() async throws {
         let service = try await service()
         func client(_ role: CertificateRole) throws -> KeyValueClient {
-            var options = KeyValueClient.Options()
+            var options = RaftClientOptions()
             options.timeout = .seconds(30)
             return KeyValueClient(
                 endpoints: ["127.0.0.1:\(service.port)"], tls: try context(role, "caller"),
@@ -152,7 +152,10 @@ struct AuthorisationTests {
         _ = try await writer.put([1], [2])
         #expect(try await reader.get([1])?.value == [2])
         let error = await #expect(throws: RaftClientError.self) { _ = try await reader.put([1], [3]) }
-        #expect(error?.message.contains("Put is for client, not for raft://test/client-read/caller") == true)
+        #expect(error?.code == .notAuthorized)
+        // A default client registers a session before its first write, and none for reads.
+        #expect(
+            error?.message.contains("RegisterSession is for client, not for raft://test/client-read/caller") == true)
         #expect(try await reader.get([1])?.value == [2])
         await writer.close()
         await reader.close()
@@ -182,7 +185,7 @@ struct AuthorisationTests {
     func reloads() async throws {
         let service = try await service()
         let endpoint = "127.0.0.1:\(service.port)"
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(30)
         options.connectTimeout = options.timeout
         let admin = KeyValueClient(

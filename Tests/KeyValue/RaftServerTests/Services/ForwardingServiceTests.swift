@@ -93,13 +93,14 @@ struct ForwardingServiceTests {
     }
 
     private func client(
-        _ service: NodeService, _ change: (inout KeyValueClient.Options) -> Void = { _ in }
+        _ service: NodeService, _ change: (inout RaftClientOptions) -> Void = { _ in }
     ) throws -> KeyValueClient {
         let endpoint = "\(Self.host):\(service.port)"
         let tls = try TLSContext(
             certificate: directory.file("client-app.pem"), key: directory.file("client-app-key.pem"),
             ca: directory.file("ca.pem"))
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
+        options.usesSessions = false
         options.timeout = .seconds(60)
         change(&options)
         return KeyValueClient(

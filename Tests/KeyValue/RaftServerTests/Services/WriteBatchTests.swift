@@ -58,6 +58,26 @@ struct WriteBatchTests {
         await lab.stop()
     }
 
+    @Test("Without permissions too, a repeated put of a session gets its first result, alone and beside new puts")
+    func plainSession() async throws {
+        let lab = try await EtcdLab()
+        let session = try await lab.registerSession(of: "a")
+        let puts = [1, 2, 3].map { put("a", in: SessionRequest(session: session, sequence: $0, lowestUnanswered: 1)) }
+        let first = try await lab.call(ClientMethods.put, puts[0], by: "a")
+        let batch = try await send([puts[0], puts[1], put("b"), puts[1], puts[2]], to: lab).map { try $0.get() }
+        #expect(batch[0] == first)
+        #expect(batch[3] == batch[1])
+        #expect(try PutResult(decoding: batch[4]).previousRevision == PutResult(decoding: batch[1]).revision)
+        #expect(try await lab.call(ClientMethods.put, puts[2], by: "a") == batch[4])
+
+        let ended = SessionRequest(session: SessionID(session.rawValue + 1000), sequence: 1, lowestUnanswered: 1)
+        let mixed = try await send([put("c", in: ended), put("d")], to: lab)
+        let refusal = #expect(throws: RPCStatus.self) { try mixed[0].get() }
+        #expect(refusal?.detail?.kind == .sessionExpired)
+        #expect(codes(mixed)[1] == .ok)
+        await lab.stop()
+    }
+
     @Test("A follower tells each write that it had no effect")
     func follower() async throws {
         let labs = try await EtcdLab.pair()

@@ -41,7 +41,7 @@ struct ServiceLab {
         let tls = try TLSContext(
             certificate: directory.file("\(name).pem"), key: directory.file("\(name)-key.pem"),
             ca: directory.file("ca.pem"))
-        var options = KeyValueClient.Options()
+        var options = RaftClientOptions()
         options.timeout = .seconds(30)
         options.connectTimeout = options.timeout
         options.usesSessions = usesSessions

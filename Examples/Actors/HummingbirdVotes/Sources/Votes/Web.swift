@@ -39,7 +39,7 @@ struct Web: AsyncParsableCommand {
                 let url = URLComponents(string: request.uri.string.replacing("+", with: "%20"))
                 guard let url else { throw HTTPError(.badRequest, message: "the URL is malformed") }
                 let json = url.queryItems?.first { $0.name == "json" }.map { $0.value ?? "" }
-                return try await respond { try await actor.read(name, json: json ?? "{}") }
+                return try await respond { try await actor.query(name, json: json ?? "{}") }
             }
             try await Application(router: router, configuration: .init(address: .hostname("127.0.0.1", port: port)))
                 .runService()

@@ -3,6 +3,8 @@
 package final class AppliedEntry: Sendable {
     private let stored = Locked<LogID?>(nil)
 
-    var id: LogID? { stored.withLock { $0 } }
+    package init() {}
+
+    package var id: LogID? { stored.withLock { $0 } }
     func set(_ id: LogID?) { stored.withLock { $0 = id } }
 }

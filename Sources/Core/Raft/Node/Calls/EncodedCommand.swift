@@ -9,6 +9,8 @@ package struct EncodedCommand: Sendable {
     package var takesStoredReply = true
     /// The command's span, if it differs from that of its batch.
     package var trace: TraceContext?
+    /// Nil unless the caller wants the id of the entry.
+    package var entry: AppliedEntry?
 
     package init(_ bytes: [UInt8], requiredVersion: UInt32, session: SessionRequest?) {
         self.init(slice: bytes[...], requiredVersion: requiredVersion, session: session)

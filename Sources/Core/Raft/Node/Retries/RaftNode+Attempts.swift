@@ -40,7 +40,7 @@ extension RaftNode {
             throw error
         }
         write.count(in: writeCounter)
-        if let entry { write.entry = entry }
+        if let entry { write.command.entry = entry }
         if let completion { write.completion = completion }
         let (hasEnded, needsLook) = writes.withLock { schedule in
             if !schedule.hasEnded { schedule.queue.add(write) }
@@ -108,7 +108,7 @@ extension RaftNode {
         var start = 0
         while start < ready.count {
             let most = min(start + limit, ready.count)
-            let end = max(start + 1, ready[start..<most].firstIndex { $0.entry != nil } ?? most)
+            let end = max(start + 1, commands[start..<most].firstIndex { $0.entry != nil } ?? most)
             if end - start == ready.count { return attempt(ready, commands) }
             attempt(Array(ready[start..<end]), Array(commands[start..<end]))
             start = end
@@ -136,7 +136,7 @@ extension RaftNode {
     private func attempt(_ batch: [QueuedWrite], _ commands: [EncodedCommand]) {
         guard let codec = outputCodec, let deadline = batch.lazy.map(\.deadline).max() else { return }
         let options = ProposalOptions(timeout: deadline - loop.now, forwarding: .toLeader())
-        propose(commands, options: options, entry: batch[0].entry) { output in
+        propose(commands, options: options) { output in
             .success(codec.encode(output))
         } completion: { [self] replies in
             note(replies, to: batch)

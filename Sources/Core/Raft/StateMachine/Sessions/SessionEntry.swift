@@ -99,9 +99,9 @@ enum SessionOperation: Hashable, Sendable {
 /// The header of an entry of kind `.sessionCommand`: session, sequence and lowest unanswered number, 8 bytes each
 /// (little-endian). The command follows it.
 extension SessionRequest {
-    static let headerSize = 24
+    package static let headerSize = 24
 
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.put(session.rawValue)
         bytes.put(sequence)
         bytes.put(lowestUnanswered)

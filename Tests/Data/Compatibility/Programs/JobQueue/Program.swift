@@ -56,7 +56,7 @@ struct Program {
 
     static func add(_ texts: ArraySlice<String>, in seconds: UInt64, _ queue: ClusterClient<Jobs>) async throws {
         for text in texts {
-            try await queue.propose(.add(text, delay: .seconds(seconds)), timeout: .seconds(60))
+            try await queue.write(.add(text, delay: .seconds(seconds)), timeout: .seconds(60))
             try say("added \(text)")
         }
     }
@@ -65,9 +65,9 @@ struct Program {
         while true {
             try await queue.until(Jobs.HasWork()) { $0 }
             // After an error the job returns to the queue by itself.
-            guard let ticket = try? await queue.propose(.take(for: .seconds(5))) else { continue }
+            guard let ticket = try? await queue.write(.take(for: .seconds(5))) else { continue }
             try say("took \(ticket.text), attempt \(ticket.attempt)")
-            if (try? await queue.propose(.finish(ticket))) != nil { try say("finished \(ticket.text)") }
+            if (try? await queue.write(.finish(ticket))) != nil { try say("finished \(ticket.text)") }
         }
     }
 }
