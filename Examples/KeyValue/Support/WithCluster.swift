@@ -31,8 +31,8 @@ package func withCluster(_ body: (KeyValueClient) async throws -> Void) async th
     configuration.firstStart = .bootstrap
     // The kernel chooses the port, so it is not known yet. No other member needs this address.
     configuration.members = try ClusterConfiguration(voters: [.init(id: 1, address: "127.0.0.1:1")])
-    configuration.electionTimeout = .milliseconds(200)...(.milliseconds(400))
-    configuration.heartbeatInterval = .milliseconds(50)
+    configuration.node.electionTimeout = .milliseconds(200)...(.milliseconds(400))
+    configuration.node.heartbeatInterval = .milliseconds(50)
     let service = try await NodeService.start(
         configuration, logger: Logger(label: "node") { _ in SwiftLogNoOpLogHandler() })
     let context = ClusterContext(endpoints: ["127.0.0.1:\(service.port)"], folder: folder)

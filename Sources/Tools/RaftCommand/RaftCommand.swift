@@ -18,7 +18,8 @@ struct RaftCommand: RootCommand {
         version: Release.description,
         groupedSubcommands: [
             CommandGroup(
-                name: "Node", subcommands: [Dev.self, ServeCommand<ServedNode>.self] + AdminCommands.setup),
+                name: "Node",
+                subcommands: [DevCommand<DevNodes>.self, ServeCommand<ServedNode>.self] + AdminCommands.setup),
             CommandGroup(
                 name: "Key",
                 subcommands: [

@@ -51,5 +51,12 @@ struct StorageTests {
             return ending.text.contains("AMOUNT-100")
         }
         #expect(cluster.log(of: 3).contains("rebuilding the key-value state: the key-value state was damaged"))
+
+        // The signals reach the node that was started again.
+        let program = try #require(cluster.programs[3])
+        program.signal(SIGHUP)
+        try await eventually("it reloads") { program.errors.contains("(SIGHUP)") }
+        program.signal(SIGTERM)
+        #expect(try await program.ending().code == 0)
     }
 }

@@ -321,7 +321,7 @@ struct SettingTableTests {
         arguments.removeSubrange(2...3)
         let configuration = try configuration(arguments, environment: others.merging(["RAFT_LISTEN": text]) { $1 })
         #expect(configuration.listen == "127.0.0.1:7002" && configuration.origin == .join)
-        #expect(configuration.keyValue.historyAge == .seconds(7 * 86_400))
+        #expect(configuration.keyValue.history.maximumAge == .seconds(7 * 86_400))
         #expect(configuration.tls.crl == nil && configuration.metrics == nil)
     }
 

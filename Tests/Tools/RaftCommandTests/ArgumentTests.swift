@@ -126,7 +126,9 @@ struct ArgumentTests {
         for wrong in [["zone", "0", "a"], ["zone", "2", ""], ["copies", "0"], ["copies", "256"], ["copies"]] {
             #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["member"] + wrong) }
         }
-        #expect(try RaftCommand.parseAsRoot(["dev", "--nodes", "5", "--base-port", "0", "--no-restart"]) is Dev)
+        #expect(
+            try RaftCommand.parseAsRoot(["dev", "--nodes", "5", "--base-port", "0", "--no-restart"])
+                is DevCommand<DevNodes>)
         #expect(try RaftCommand.parseAsRoot(["health", "--live"]) is Health)
         #expect(try RaftCommand.parseAsRoot(["top", "--once", "-o", "json", "--sort", "lag"]) is Top)
         #expect(throws: (any Error).self, "a live view is no JSON") {

@@ -1,3 +1,4 @@
+import RaftProtocol
 import Testing
 
 @testable import RaftAdminTool
@@ -5,12 +6,20 @@ import Testing
 
 @Suite("raft dev")
 struct DevTests {
+    private let cluster = DevNodes(layout: DevLayout(directory: "/d", addresses: ["a:1", "a:2", "a:3"]))
+
+    private func status(of id: NodeID, leader: NodeID, term: Term = 1) -> MemberStatus {
+        MemberStatus(
+            id: id, cluster: "dev", role: id == leader ? "leader" : "follower", term: term,
+            leader: LeaderHint(id: leader, address: nil), last: .zero, commit: 0, applied: 0, snapshot: 0, members: [],
+            peers: [], stopReason: nil)
+    }
+
     private func report(nodes: Int, restarts: Bool) -> String {
         let layout = DevLayout(directory: "/d", addresses: (1...nodes).map { "127.0.0.1:\($0)" })
-        var status = ClusterStatus(cluster: "dev", answers: [])
-        status.leader = 1
+        let roles = ["leader"] + Array(repeating: "follower", count: nodes - 1)
         return DevReport(
-            layout: layout, status: status, processes: [1: 77], restarts: restarts, program: "raft", color: false
+            layout: layout, roles: roles, processes: [1: 77], restarts: restarts, program: "raft", color: false
         ).text
     }
 
@@ -29,20 +38,28 @@ struct DevTests {
 
     @Test("The line about a restarted node names its process and the leader")
     func back() {
-        #expect(DevReport.back(node: 2, process: 9, leader: 3) == "node 2 is back (process 9); node 3 leads")
-        #expect(DevReport.back(node: 2, process: 9, leader: 2) == "node 2 is back (process 9); it leads")
+        let statuses = [nil, nil, status(of: 3, leader: 3)]
+        #expect(cluster.report(statuses, back: 2, process: 9) == "node 2 is back (process 9); node 3 leads")
+        #expect(cluster.report(statuses, back: 3, process: 9) == "node 3 is back (process 9); it leads")
+    }
+
+    @Test("The leader is the node that says so in the newest term, or an added member that a follower names")
+    func leader() {
+        #expect(cluster.leader(in: [nil, status(of: 2, leader: 1), nil]) == nil)
+        #expect(cluster.leader(in: [status(of: 1, leader: 1), status(of: 2, leader: 2, term: 2), nil]) == 2)
+        #expect(cluster.leader(in: [nil, status(of: 2, leader: 4), nil]) == 4)
     }
 
     @Test("An environment variable that the nodes would refuse is refused before any node starts")
     func inherited() throws {
-        try Dev.checkInherited { _ in nil }
+        try DevNodes.checkInherited { _ in nil }
         // Variables that `raft dev` overrides with flags are not checked.
-        try Dev.checkInherited { $0 == "RAFT_ID" ? "x" : nil }
+        try DevNodes.checkInherited { $0 == "RAFT_ID" ? "x" : nil }
         #expect(throws: Failure(.usage, "RAFT_HEARTBEAT: \"600\" has no unit; write 600ms or 600s")) {
-            try Dev.checkInherited { $0 == "RAFT_HEARTBEAT" ? "600" : nil }
+            try DevNodes.checkInherited { $0 == "RAFT_HEARTBEAT" ? "600" : nil }
         }
         let failure = #expect(throws: Failure.self) {
-            try Dev.checkInherited { $0 == "RAFT_ELECTION_TIMEOUT" ? "150ms" : nil }
+            try DevNodes.checkInherited { $0 == "RAFT_ELECTION_TIMEOUT" ? "150ms" : nil }
         }
         #expect(failure?.message.contains("is not above twice --heartbeat 100 ms") == true)
     }

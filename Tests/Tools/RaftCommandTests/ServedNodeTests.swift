@@ -30,11 +30,12 @@ struct ServedNodeTests {
     @Test("The start line names the address once, and the timeouts")
     func startLine() throws {
         #expect(
-            ServedNode.startLine(try settings(), port: 7002)
+            ProgramProcess.startLine(try settings(), port: 7002)
                 == "node 2 of cluster prod listens on 127.0.0.1:7002; election timeout 1 s to 2 s, heartbeat 100 ms, until the cluster has derived its timers"
         )
         let bounded = try settings(["--heartbeat": "200ms", "--min-election-timeout": "3s"])
-        #expect(ServedNode.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
-        #expect(ServedNode.startLine(try settings(["--listen": "[::1]:0"]), port: 9).contains("listens on [::1]:9;"))
+        #expect(ProgramProcess.startLine(bounded, port: 1).hasSuffix("election timeout 3 s to 6 s, heartbeat 200 ms"))
+        #expect(
+            ProgramProcess.startLine(try settings(["--listen": "[::1]:0"]), port: 9).contains("listens on [::1]:9;"))
     }
 }

@@ -35,9 +35,7 @@ package final class KeyValueFrontend: Sendable {
             let (own, node) = (settings.keyValue, settings.node)
             (maximumValueBytes, maximumTransactionCount) = (own.maximumValueBytes, own.maximumTransactionCount)
             (maximumWatchCount, maximumClockDrift) = (own.maximumWatchCount, node.maximumClockDrift)
-            history = HistoryLimits(
-                maximumRevisions: UInt64(own.historyRevisions), maximumBytes: own.historyBytes,
-                maximumAge: own.historyAge)
+            history = own.history
             electionTimeout = node.environment.hasOwnTiming ? node.electionTimeout.lowerBound : .zero
         }
     }

@@ -3,7 +3,7 @@ internal import NIOCore
 public import Raft
 internal import RaftClient
 internal import RaftEtcd
-internal import RaftKeyValue
+package import RaftKeyValue
 internal import RaftStorage
 package import RaftTransport
 
@@ -17,7 +17,7 @@ public final class NodeService: Sendable {
     /// The port for metrics; nil if they are not served.
     public var metricsPort: Int? { base.shared.metricsPort }
     let base: NodeServer
-    private let node: RaftNode<KeyValueMachine>
+    package let node: RaftNode<KeyValueMachine>
     private let front: KeyValueFrontend
     private let loops: EventLoops
     private let traces: TraceFile?
@@ -107,12 +107,8 @@ public final class NodeService: Sendable {
     /// Adds what every key-value server needs, and checks the result.
     private static func completed(_ wanted: ProcessSettings) throws(RaftError) -> ProcessSettings {
         var settings = wanted
-        settings.node.replacesOutvotedState = true
         settings.node.applicationVersion = KeyValueCommand.newestVersion
         settings.node.environment.lowestVersions.application = KeyValueCommand.lowestVersion
-        // Twice the amount that may be in flight to a follower. For followers further behind, entries are read from the
-        // log files, or the page cache.
-        settings.node.maximumTailBytes = 8 << 20
         settings.node.maximumCommandBytes = ServerConfiguration.maximumCommandBytes
         try settings.node.validate()
         if let quota = settings.keyValue.quota, quota < 1 << 20 {

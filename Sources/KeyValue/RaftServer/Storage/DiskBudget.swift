@@ -32,12 +32,17 @@ struct DiskBudget: Hashable, Sendable {
     /// A state that shrinks by this much is worth a snapshot.
     var shrinkageBytes: Int { part(4, atMost: 32 << 20) }
 
-    /// Lowers the limits of the log.
+    /// Lowers the limits of the log. It leaves a snapshot policy or a size of the kept log that a program has chosen.
     func fit(_ settings: inout Configuration) {
+        let defaults = Configuration(id: settings.id)
         // Snapshots can be rare: the key-value state has its own files, so a start seldom replays the log after a
         // snapshot. And they are expensive: each one writes the whole state again.
-        settings.snapshotPolicy = SnapshotPolicy(logBytes: part(2, atMost: ServerConfiguration.snapshotLogBytes))
-        settings.maximumKeptBytes = part(8, atMost: 16 << 20)
+        if settings.snapshotPolicy == defaults.snapshotPolicy {
+            settings.snapshotPolicy = SnapshotPolicy(logBytes: part(2, atMost: ServerConfiguration.snapshotLogBytes))
+        }
+        if settings.maximumKeptBytes == defaults.maximumKeptBytes {
+            settings.maximumKeptBytes = part(8, atMost: 16 << 20)
+        }
         settings.maximumHeldBytes = part(1, atMost: settings.maximumHeldBytes)
     }
 

@@ -37,7 +37,7 @@ final class StateKeeper: Sendable {
     ) {
         self.node = node
         chosenQuota = settings.quota
-        let historyBytes = settings.historyBytes
+        let historyBytes = settings.history.maximumBytes
         chosenHistoryBytes = historyBytes == HistoryLimits().maximumBytes ? 0 : historyBytes
         self.publish = publish
         self.measure = measure

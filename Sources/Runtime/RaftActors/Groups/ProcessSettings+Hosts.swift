@@ -6,9 +6,9 @@ extension ProcessSettings {
         host id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
         _ options: HostOptions, _ configure: (inout Configuration) -> Void
     ) throws(RaftError) {
-        try self.init(.host, id, directory: directory, listen: listen, tls: tls, options, configure)
-        (origin, self.hosts, acceptsUnlistedHosts) = (.join, hosts, options.acceptsUnlistedHosts)
-        rejoins = options.rejoins
-        changesProcess = options.changesProcess
+        try self.init(.host, id, directory: directory, listen: listen, tls: tls, options.process, configure)
+        origin = .join
+        self.hosts = hosts
+        acceptsUnlistedHosts = options.acceptsUnlistedHosts
     }
 }

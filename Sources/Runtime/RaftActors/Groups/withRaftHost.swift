@@ -1,33 +1,24 @@
 /// The settings of a host, and what it serves besides other hosts and administrators.
+///
+/// It also has the properties of `ProcessOptions`: `metrics`, `health`, `audit`, `backup`, `peerListener`, `limits`, `rejoins`,
+/// `maximumRejoinCount` and `changesProcess`.
+@dynamicMemberLookup
 public struct HostOptions: Sendable {
     /// Zones, leaders and the budgets that all groups share.
     public var configuration = HostConfiguration()
-    /// The `host:port` at which certificates of role `metrics`, `observer` or `admin` get `/metrics`, in the format of Prometheus.
-    public var metrics: String?
-    /// The path of a Unix socket for `raft health`.
-    public var health: String?
-    /// The file that records changes of groups and members, backups and refusals; nil for the host's logger.
-    public var audit: String?
-    /// Regular backups, each with the groups of all hosts; nil if this host makes none.
-    public var backup: BackupSettings?
-    /// A separate listener for other hosts; nil to accept them where administrators connect.
-    public var peerListener: PeerListener?
     /// Whether any node certificate of the cluster makes its holder a host, with power over all groups. If false, only
     /// the ids in `hosts` do.
     public var acceptsUnlistedHosts = true
-    /// Whether a replica with damaged files is built again from the others, once its leader has committed its removal. A host
-    /// of actors does that anyway; with this it also sets a directory aside that does not open, if no group needs it.
-    public var rejoins = false
-    /// Limits for connections and messages.
-    public var limits = TransportLimits()
-    /// Whether the library may handle signals, raise the limit of open files and fork at a start. Without that, traps are not held and
-    /// stored types are not compared, and the program must ignore SIGPIPE itself: see docs/reference/platforms.md.
-    public var changesProcess = true
+    var process = ProcessOptions()
 
     public init() {}
-}
 
-extension HostOptions: ServingOptions {}
+    /// Reads or sets one of the options that every process has.
+    public subscript<Value>(dynamicMember option: WritableKeyPath<ProcessOptions, Value>) -> Value {
+        get { process[keyPath: option] }
+        set { process[keyPath: option] = newValue }
+    }
+}
 
 /// Runs a host of many Raft groups for as long as `body` takes. They share one directory, one port, one certificate and a
 /// fixed number of threads.

@@ -14,10 +14,8 @@ struct HostPlan {
         serve = try ServePlan(.host, values) { plan in
             plan.process.node.replacesOutvotedState = true
             defaults(&options, &plan.process.node)
-            plan.process.adopt(options)
-            plan.process.changesProcess = options.changesProcess
+            plan.process.options = options.process
             plan.process.acceptsUnlistedHosts = options.acceptsUnlistedHosts
-            plan.process.rejoins = options.rejoins
             plan.process.endsAfterHang = true
             plan.process.node.applicationVersion = version
             plan.host.adopt(options.configuration)

@@ -4,10 +4,6 @@ internal import RaftStorage
 /// A program's `serve` command.
 enum ServedHost<Program: ActorProgram>: ServedProcess {
     static var kind: NodeStart.Starter { .host }
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(
-            commandName: "serve", abstract: "Run one host until SIGTERM or SIGINT.", discussion: ProgramProcess.help)
-    }
 
     static func run(_ values: SettingValues) async throws {
         let plan = try HostPlan(values, defaults: Program.configure, version: Program.version)

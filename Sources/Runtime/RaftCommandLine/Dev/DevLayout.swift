@@ -145,16 +145,19 @@ package struct DevLayout {
     }
 
     /// Records a program's state machine or its kinds of actors, and refuses the directory of a program that has none of them.
+    /// The key-value server has no kinds.
     package func reserve(forKinds kinds: [String]) throws(Failure) {
         let path = directory + "/actors"
         let earlier = ((try? String(contentsOfFile: path, encoding: .utf8)) ?? "").split(separator: "\n").map(
             String.init)
-        guard !FileManager.default.fileExists(atPath: data(1)) || earlier.contains(where: kinds.contains) else {
+        let isOwn = earlier == kinds || earlier.contains(where: kinds.contains)
+        guard isOwn || !FileManager.default.fileExists(atPath: data(1)) else {
             let owner =
                 earlier.isEmpty ? "`raft dev`" : "another program (\(earlier.joined(separator: ", ")))"
             throw Failure(
                 .refused, "\(directory) has the data of \(owner); run this program in another folder, or set --data")
         }
+        guard earlier != kinds else { return }
         do { try kinds.joined(separator: "\n").write(toFile: path, atomically: true, encoding: .utf8) } catch {
             throw Failure(.refused, "cannot write \(path): \(Failure.reason(error))")
         }

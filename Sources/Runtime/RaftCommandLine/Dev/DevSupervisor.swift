@@ -9,7 +9,7 @@ internal import RaftPlatform
 /// Starts the nodes of a `dev` command, restarts them when they end, and stops them all.
 ///
 /// A single loop over one stream of events owns all state; nothing else touches the child processes.
-package final class DevSupervisor<Cluster: SupervisedCluster> {
+package final class DevSupervisor<Cluster: ProgramCluster> {
     private enum Event {
         case signal(Signals.Signal)
         case startAgain(Int)

@@ -1,6 +1,6 @@
 package import ArgumentParser
 
-/// The `dev` command of a program.
+/// The `dev` command of a program, or of `raft`.
 package struct DevCommand<Cluster: ProgramCluster>: AsyncParsableCommand {
     package static var configuration: CommandConfiguration {
         let noun = Cluster.noun
@@ -10,8 +10,8 @@ package struct DevCommand<Cluster: ProgramCluster>: AsyncParsableCommand {
             after a second. The \(noun)s log and print to DIR/node-N.log. Clients and `raft` find the cluster with \
             DIR/context.json. Ctrl-C stops the cluster; the same command starts it again with its data.
             """,
-            Cluster.help,
             "Of the variables of `serve`, the \(noun)s use only \(Cluster.inherited.joined(separator: ", ")).",
+            Cluster.help,
         ]
         return CommandConfiguration(
             commandName: "dev", abstract: "Run a cluster on this machine for development and tests.",
@@ -23,10 +23,12 @@ package struct DevCommand<Cluster: ProgramCluster>: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The directory for certificates, data and logs.", valueName: "dir"))
     var data = "./raft-dev"
     @Option(
-        help:
-            "The port of the first process; the others use the next ports. 0 chooses free ports at the first start."
-    )
-    var basePort = 0
+        help: ArgumentHelp(
+            """
+            The port of the first process; the others use the next ports. 0 chooses free ports. Default: \
+            \(Cluster.usesFreePorts ? 0 : 7001), or the ports of an existing directory.
+            """))
+    var basePort: Int?
     @Flag(name: .customLong("no-restart"), help: "Do not restart a process that has ended.")
     var noRestart = false
 
@@ -36,7 +38,7 @@ package struct DevCommand<Cluster: ProgramCluster>: AsyncParsableCommand {
 
     package func run() async throws {
         let kinds = try Cluster.kinds()
-        let layout = try DevLayout.open(data, count: nodes, basePort: basePort)
+        let layout = try DevLayout.open(data, count: nodes, basePort: basePort ?? (Cluster.usesFreePorts ? 0 : nil))
         try layout.reserve(forKinds: kinds)
         try await DevSupervisor(Cluster(layout: layout), restarts: !noRestart).run()
     }

@@ -1,24 +1,56 @@
 package import RaftRouting
 internal import RaftTransport
 
-/// The nodes or hosts that a program's ``DevCommand`` runs.
-package protocol ProgramCluster: SupervisedCluster {
+/// The nodes or hosts that a ``DevCommand`` runs.
+package protocol ProgramCluster: Sendable {
+    associatedtype State: Sendable
+
     /// What the help calls one process.
     static var noun: String { get }
     /// A further paragraph for the help.
     static var help: String? { get }
+    /// The variables of `serve` that the nodes take from the environment.
+    static var inherited: [String] { get }
+    /// Whether a new cluster gets free ports by default, instead of those from 7001 on.
+    static var usesFreePorts: Bool { get }
     /// Checks the program, and returns the names by which it knows its own data: its state machine, or its kinds of actors.
+    /// The key-value server has none.
     static func kinds() throws -> [String]
 
     init(layout: DevLayout)
+
+    var layout: DevLayout { get }
+    /// The name that the program puts before its errors.
+    var program: String { get }
+    /// Environment variables to replace for the nodes.
+    var variables: [String: String] { get }
+
+    /// Waits until the cluster serves clients and the nodes answer.
+    ///
+    /// - Parameter node: the only node that must answer; nil means all.
+    func untilReady(node: Int?) async throws -> State
+    /// The node to stop last; nil if there is none, or no node answers quickly.
+    func currentLeader() async -> Int?
+    func leader(in state: State) -> Int?
+    /// The text for a cluster that has become ready.
+    func report(_ state: State, processes: [Int: Int32], restarts: Bool) -> String
+    /// Called before the nodes start. Returns work that runs until they have stopped.
+    func prepareWatch() throws -> @Sendable () async -> Void
 }
 
 extension ProgramCluster {
-    static var inherited: [String] {
+    package static var help: String? { nil }
+    package static var inherited: [String] { usuallyInherited }
+    package static var usesFreePorts: Bool { true }
+
+    package static var usuallyInherited: [String] {
         ["RAFT_ELECTION_TIMEOUT", "RAFT_HEARTBEAT", "RAFT_HOLD_CLUSTER_VERSION", "RAFT_LOG_LEVEL"]
     }
 
     package var program: String { programName }
+    package var variables: [String: String] { usualVariables }
+
+    package func prepareWatch() -> @Sendable () async -> Void { {} }
 
     /// Empties the settings that are meant for another cluster, such as its folder of backups.
     package var usualVariables: [String: String] {
@@ -54,7 +86,10 @@ extension ProgramCluster {
             """
     }
 
-    package func report(_: State, back node: Int, process: Int32) -> String {
-        "node \(node) is back (process \(process))"
+    /// The message for a node that is ready again after a restart.
+    package func report(_ state: State, back node: Int, process: Int32) -> String {
+        let text = "node \(node) is back (process \(process))"
+        guard let leader = leader(in: state) else { return text }
+        return "\(text); \(leader == node ? "it" : "node \(leader)") leads"
     }
 }

@@ -1,14 +1,15 @@
 package import Logging
 internal import Raft
-internal import RaftProcess
+package import RaftProcess
 internal import RaftRouting
 internal import RaftStorage
+internal import RaftTransport
 
-/// The life of a program's `serve` command, for a single node and for a host: its log, its signals, and the program's own
-/// work.
+/// The life of a `serve` command, for the key-value server, a program's node and a host: its log, its signals, and the
+/// program's own work.
 ///
 /// ``run(_:)`` handles the signals around everything. Within it the owner starts its node or host, calls ``serve(_:)``
-/// until a signal asks it to stop, and then stops it.
+/// until a signal asks it to stop, and then stops it. If its node fails, the owner may cancel that call and start again.
 package struct ProgramProcess: Sendable {
     /// A node or host that has started.
     package struct Served: Sendable {
@@ -21,6 +22,9 @@ package struct ProgramProcess: Sendable {
         let beginStop: @Sendable () -> Void
         /// Called if `work` ignores that.
         let onOverdue: @Sendable () -> Void
+        /// The ports that were bound, for settings that name port 0.
+        package var port: Int?
+        package var metricsPort: Int?
 
         package init(
             work: @escaping @Sendable () async throws -> Void, reload: @escaping @Sendable (_ cause: String) -> Void,
@@ -38,16 +42,24 @@ package struct ProgramProcess: Sendable {
     /// Ends the tasks of the process after a signal.
     private struct Stop: Error {}
 
+    /// What signals have asked for. It outlasts each start of the node.
+    private struct Requests {
+        var isStopping = false
+        var needsReload = false
+        /// Wakes the one task that waits for requests.
+        var waiter: AsyncStream<Void>.Continuation?
+    }
+
     package let logger: Logger
     private let settings: ProcessSettings
     private let signals: Signals
-    // A signal to stop finishes both. They are two, because a stream also ends when its reader is cancelled.
-    private let stopOfStart = AsyncStream.makeStream(of: Void.self)
-    private let stop = AsyncStream.makeStream(of: Void.self)
+    private let requests = Locked(Requests())
     /// The work that was cancelled: by a signal, or because its node or host has ended.
     private let cancelledWork = AsyncStream.makeStream(of: Served.self)
     private let hasWorkEnded = Locked(false)
-    private let hangUps = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    /// Whether a signal has asked the process to stop.
+    package var isStopping: Bool { requests.withLock { $0.isStopping } }
 
     private var noun: String { settings.kind == .host ? "host" : "node" }
 
@@ -59,15 +71,8 @@ package struct ProgramProcess: Sendable {
         for warning in SettingValues.misspelled(Console.variableNames, for: settings.kind, program: programName) {
             logger.warning("\(warning)")
         }
+        if let warning = FileOwner.warning(serving: settings.directory) { logger.warning("\(warning)") }
     }
-
-    /// The help of a `serve` command.
-    package static let help = """
-        Each setting can be given as a flag or as the environment variable in brackets; the flag has precedence. An empty \
-        data directory needs --bootstrap or --join.
-
-        Certificates are reloaded when their files change, and on SIGHUP. SIGHUP also opens the file of --audit again.
-        """
 
     package func run(_ body: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { tasks in
@@ -89,7 +94,7 @@ package struct ProgramProcess: Sendable {
                 }
             }
             tasks.addTask {
-                for await _ in stopOfStart.stream {}
+                await untilStop()
                 return nil
             }
             for try await value in tasks {
@@ -102,8 +107,7 @@ package struct ProgramProcess: Sendable {
 
     /// Reports the start, and runs the program's work. Returns after a signal to stop, once that work has ended.
     package func serve(_ served: Served) async throws {
-        logger.notice("\(noun) \(settings.node.id) of cluster \(settings.node.cluster) listens on \(settings.listen)")
-        Systemd.reportStart(logger: logger)
+        reportStart(of: served)
         do {
             try await withThrowingDiscardingTaskGroup { tasks in
                 tasks.addTask {
@@ -114,10 +118,9 @@ package struct ProgramProcess: Sendable {
                         cancelledWork.continuation.yield(served)
                     }
                 }
-                tasks.addTask { for await _ in hangUps.stream { served.reload("SIGHUP") } }
                 tasks.addTask { await reportReadiness(of: served) }
                 tasks.addTask {
-                    for await _ in stop.stream {}
+                    await untilStop(reloading: served)
                     served.beginStop()
                     throw Stop()
                 }
@@ -127,15 +130,57 @@ package struct ProgramProcess: Sendable {
 
     private func handleSignals() async {
         for await signal in signals.events {
-            guard signal != .hangUp else {
-                hangUps.continuation.yield()
-                continue
+            if signal == .hangUp {
+                requests.withLock { $0.needsReload = true }
+            } else {
+                logger.notice("stopping: \(signal)")
+                signals.leaveIfRepeated()
+                requests.withLock { $0.isStopping = true }
             }
-            logger.notice("stopping: \(signal)")
-            signals.leaveIfRepeated()
-            stopOfStart.continuation.finish()
-            stop.continuation.finish()
+            requests.withLock { $0.waiter }?.yield()
         }
+    }
+
+    /// Returns at a signal to stop, or when the task is cancelled. A SIGHUP waits until there is something to reload.
+    private func untilStop(reloading served: Served? = nil) async {
+        let (wakeUps, waiter) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        requests.withLock { $0.waiter = waiter }
+        // For the signals that came earlier.
+        waiter.yield()
+        for await _ in wakeUps {
+            if isStopping { return }
+            guard let served else { continue }
+            let needsReload = requests.withLock { exchange(&$0.needsReload, with: false) }
+            if needsReload { served.reload("SIGHUP") }
+        }
+    }
+
+    private func reportStart(of served: Served) {
+        logger.notice("\(Self.startLine(settings, port: served.port))")
+        #if DEBUG
+            logger.notice("this is a debug build, several times slower than a release one")
+        #endif
+        if let peers = settings.peerListener { logger.notice("members connect at \(peers.listen)") }
+        if let endpoint = settings.metrics {
+            logger.notice("metrics at https://\(Self.address(endpoint, boundTo: served.metricsPort))/metrics")
+        }
+        Systemd.reportStart(logger: logger)
+    }
+
+    /// The first log line: the address and a node's timeouts, which help when nodes do not find each other.
+    package static func startLine(_ settings: ProcessSettings, port: Int?) -> String {
+        let node = settings.node
+        let place = "\(node.id) of cluster \(node.cluster) listens on \(address(settings.listen, boundTo: port))"
+        guard settings.kind != .host else { return "host \(place)" }
+        let election = "\(node.electionTimeout.lowerBound.formatted) to \(node.electionTimeout.upperBound.formatted)"
+        let isDerived = !node.environment.hasOwnTiming && node.timingBounds != nil
+        return "node \(place); election timeout \(election), heartbeat \(node.heartbeatInterval.formatted)"
+            + (isDerived ? ", until the cluster has derived its timers" : "")
+    }
+
+    private static func address(_ endpoint: String, boundTo port: Int?) -> String {
+        guard let port, let colon = endpoint.lastIndex(of: ":") else { return endpoint }
+        return "\(endpoint[..<colon]):\(port)"
     }
 
     private func work(_ served: Served) async throws {

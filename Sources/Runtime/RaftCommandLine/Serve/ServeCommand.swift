@@ -18,6 +18,28 @@ package protocol ServedProcess: FlagChoice {
     static func run(_ values: SettingValues) async throws
 }
 
+extension ServedProcess {
+    package static var configuration: CommandConfiguration {
+        let isServer = kind == .server
+        var paragraphs = [
+            """
+            Each setting can be given as a flag or as the environment variable in brackets; the flag has precedence. An empty \
+            data directory needs --bootstrap and --members, or --join. Later starts need neither --bootstrap nor --join.
+            """,
+            """
+            The certificate, key, authorities and revocation lists are reloaded when their files change, and on SIGHUP. \
+            SIGHUP also opens the \(isServer ? "files of --trace and" : "file of") --audit again.
+            """,
+        ]
+        // A program may log elsewhere.
+        if isServer { paragraphs += ["The log is written to standard error.", Failure.exitCodeHelp] }
+        return CommandConfiguration(
+            commandName: "serve",
+            abstract: "Run one \(kind == .host ? "host" : "node") of a cluster until SIGTERM or SIGINT.",
+            discussion: paragraphs.joined(separator: "\n\n"))
+    }
+}
+
 /// A `serve` command, with the flags of ``SettingTable``.
 package struct ServeCommand<Process: ServedProcess>: AsyncParsableCommand, CustomReflectable {
     package static var configuration: CommandConfiguration { Process.configuration }

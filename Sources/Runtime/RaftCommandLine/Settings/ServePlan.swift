@@ -18,7 +18,13 @@ package struct ServePlan: Sendable {
     var backup = BackupSettings(directory: "")
 
     init(_ kind: NodeStart.Starter) {
-        process = ProcessSettings(kind, kind == .host ? Configuration(onHost: 1, cluster: "") : Configuration(id: 1))
+        let node =
+            switch kind {
+            case .host: Configuration(onHost: 1, cluster: "")
+            case .server: Configuration(onServer: 1, cluster: "")
+            case .program: Configuration(id: 1)
+            }
+        process = ProcessSettings(kind, node)
         process.usesFlags = true
     }
 

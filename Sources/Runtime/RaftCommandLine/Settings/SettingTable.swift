@@ -78,7 +78,7 @@ package enum SettingTable {
                 "If the data directory is too damaged to open, set it aside and get all replicas again. That needs a majority of every group without this host."
             ),
             Setting(
-                "--max-rejoins", .all, .integer(\.process.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
+                "--max-rejoins", .all, .integer(\.process.options.maximumRejoinCount, 1...10_000), needs: ["--rejoin"],
                 "Stop instead of rejoining more often than this. A node counts the last day, and a host the old data that it still keeps."
             ),
             Setting(
@@ -317,14 +317,17 @@ package enum SettingTable {
                 "--scrub-interval", .all, .time(\.process.node.scrubInterval, .from(.milliseconds(100))),
                 "The time in which log and snapshots are reread once, to replace damaged files."),
             Setting(
-                "--history-revisions", .server, .integer(\.process.keyValue.historyRevisions, 1...(1 << 40)),
+                "--history-revisions", .server,
+                .integer(1...(1 << 40)) { $0.process.keyValue.history.maximumRevisions = UInt64($1) },
+                default: "\(HistoryLimits().maximumRevisions)",
                 "Keep the changes of about this many revisions for watches. Without any --history option, more is kept while a client of etcd compacts the history itself."
             ),
             Setting(
-                "--history-bytes", .server, .integer(\.process.keyValue.historyBytes, (1 << 20)...(1 << 40)),
+                "--history-bytes", .server, .integer(\.process.keyValue.history.maximumBytes, (1 << 20)...(1 << 40)),
                 "Keep about this many bytes of changes for watches."),
             Setting(
-                "--history-age", .server, .time { $0.process.keyValue.historyAge = $1 }, default: "no limit by age",
+                "--history-age", .server, .time { $0.process.keyValue.history.maximumAge = $1 },
+                default: "no limit by age",
                 "Keep changes for at most this long, such as 12h or 7d."),
             Setting(
                 "--quota", .server, .size(minimumMiB: 1) { $0.process.keyValue.quota = $1 },
@@ -361,19 +364,20 @@ package enum SettingTable {
                 "The maximum number of connections; a part of them is reserved for members."),
             Setting(
                 "--max-connections-per-address", .all,
-                .integer(\.process.limits.maximumConnectionsPerAddress, 1...65_536),
+                .integer(\.process.options.limits.maximumConnectionsPerAddress, 1...65_536),
                 "The maximum number of client connections from one address."),
             Setting(
                 "--max-failed-handshakes", .all,
-                .integer(\.process.limits.maximumFailedHandshakesPerAddress, 1...65_536),
+                .integer(\.process.options.limits.maximumFailedHandshakesPerAddress, 1...65_536),
                 "Refuse an address while this many of its TLS handshakes fail per second."),
             // Members use the same limit, and forward the calls of many clients on one connection.
             Setting(
-                "--max-calls-per-connection", .all, .integer(\.process.limits.maximumCallsInFlight, 128...65_536),
+                "--max-calls-per-connection", .all,
+                .integer(\.process.options.limits.maximumCallsInFlight, 128...65_536),
                 "The maximum number of open calls and streams on one connection."),
             Setting(
                 "--max-calls-per-identity", .all,
-                .integer(\.process.limits.maximumCallsInFlightPerCaller, 1...(1 << 24)),
+                .integer(\.process.options.limits.maximumCallsInFlightPerCaller, 1...(1 << 24)),
                 "The maximum number of open calls and streams of all clients with the same identity."),
             Setting(
                 "--max-memory", .all, .size(minimumMiB: 16) { $0.process.limits.maximumMemoryBytes = $1 },
@@ -385,13 +389,13 @@ package enum SettingTable {
                 default: "that of the container or the machine",
                 "The memory of the whole process. Near it, messages that would create actors or keys are refused."),
             Setting(
-                "--stall-timeout", .all, .time(\.process.limits.stallTimeout, .upToADay),
+                "--stall-timeout", .all, .time(\.process.options.limits.stallTimeout, .upToADay),
                 "How long a client that holds much memory may read nothing before its calls are ended."),
             // Above two intervals between pings, so that the answer to one has time to arrive.
             Setting(
                 "--pause-timeout", .all,
                 .time(
-                    \.process.limits.pauseTimeout,
+                    \.process.options.limits.pauseTimeout,
                     (TransportLimits().keepaliveInterval * 2 + .milliseconds(1)) ... .seconds(86_400)),
                 "How long any client may neither read nor answer before its connection is closed."),
         ]
@@ -419,10 +423,10 @@ package enum SettingTable {
                 "Write the spans of traced calls to this file, as JSON lines of OpenTelemetry, and trace one call a second in any case."
             ),
             Setting(
-                "--audit", .all, .file(\.process.audit), default: "in the log",
+                "--audit", .all, .file(\.process.options.audit), default: "in the log",
                 "Record administrative actions and refusals in this file, as JSON lines."),
             Setting(
-                "--health", .all, .file(\.process.health), default: "no answers",
+                "--health", .all, .file(\.process.options.health), default: "no answers",
                 "Answer `raft health` on this machine at this Unix socket, which needs no certificate."),
         ]
     }

@@ -10,22 +10,15 @@ extension ProcessSettings {
         node id: NodeID, directory: String, listen: String, tls: TLSFiles, members: InitialMembers,
         _ options: NodeOptions<some StateMachine>, _ configure: (inout Configuration) -> Void
     ) throws(RaftError) {
-        try self.init(.program, id, directory: directory, listen: listen, tls: tls, options, configure)
-        (origin, self.members) = (members.origin, try members.configuration)
-        adopt(nodeOptions: options)
-    }
-
-    /// Takes the options that only a single node has.
-    package mutating func adopt(nodeOptions options: NodeOptions<some StateMachine>) {
-        rejoins = options.rejoins
-        maximumRejoinCount = options.maximumRejoinCount
-        changesProcess = options.changesProcess
+        try self.init(.program, id, directory: directory, listen: listen, tls: tls, options.process, configure)
+        origin = members.origin
+        self.members = try members.configuration
     }
 
     /// Takes the cluster's name from the certificate, and applies the environment and then a program's changes.
     package init(
         _ kind: NodeStart.Starter, _ id: NodeID, directory: String, listen: String, tls: TLSFiles,
-        _ options: some ServingOptions, _ configure: (inout Configuration) -> Void
+        _ options: ProcessOptions, _ configure: (inout Configuration) -> Void
     ) throws(RaftError) {
         let principal = try TLSContext(tls.beside(options.peerListener)).principal
         let cluster = principal.cluster
@@ -37,8 +30,10 @@ extension ProcessSettings {
         }
         self.init(
             kind, kind == .host ? Configuration(onHost: id, cluster: cluster) : Configuration(id: id, cluster: cluster))
-        (self.directory, self.listen, self.tls) = (directory, listen, tls)
-        adopt(options)
+        self.directory = directory
+        self.listen = listen
+        self.tls = tls
+        self.options = options
         resolvePaths()
         node.raisesClusterVersion = !Configuration.holdsVersion(
             getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })

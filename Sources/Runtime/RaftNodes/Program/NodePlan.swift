@@ -1,4 +1,5 @@
 internal import RaftCommandLine
+internal import RaftProcess
 internal import RaftStorage
 
 /// What a program's node runs with: the program's defaults, and over them the variables and flags.
@@ -12,8 +13,7 @@ struct NodePlan<Machine: StateMachine>: Sendable {
         var options = NodeOptions<Machine>()
         serve = try ServePlan(.program, values) { plan in
             defaults(&options, &plan.process.node)
-            plan.process.adopt(options)
-            plan.process.adopt(nodeOptions: options)
+            plan.process.options = options.process
         }
         clients = options.clients
         // The program's defaults are the same on all members, but a witness has nothing to back up.

@@ -1,4 +1,3 @@
-internal import ArgumentParser
 internal import RaftCommandLine
 internal import RaftProcess
 internal import RaftStorage
@@ -6,10 +5,6 @@ internal import RaftStorage
 /// A program's `serve` command.
 enum ServedMember<Program: NodeProgram>: ServedProcess {
     static var kind: NodeStart.Starter { .program }
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(
-            commandName: "serve", abstract: "Run one node until SIGTERM or SIGINT.", discussion: ProgramProcess.help)
-    }
 
     static func run(_ values: SettingValues) async throws {
         let plan = try NodePlan(values, defaults: Program.configure)
@@ -40,21 +35,13 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
             } reload: { cause in
                 durable.reload(cause)
             } untilReady: { timeout in
-                try await describeLeader(of: node, within: timeout)
+                try await node.describeLeader(within: timeout)
             } onOverdue: {
                 // Only a new process can replace a node that has ended. One that still runs will probably be killed.
                 if node.status.role == .stopped { Console.leave(1) }
                 node.leadership.transfer(to: nil) { _ in }
             }
             try await process.serve(served)
-        }
-    }
-
-    private static func describeLeader(of node: RaftNode<some StateMachine>, within timeout: Duration) async throws
-        -> String
-    {
-        do { return "node \(try await node.untilLeader(within: timeout).id) leads" } catch {
-            throw RaftError(error.code, node.status.noLeaderReason ?? "this node knows no leader")
         }
     }
 }

@@ -8,6 +8,7 @@ package import RaftTransport
 /// The description of a running process: a key-value server, a program's node, or a host of many groups.
 ///
 /// The table of settings in RaftCommandLine fills it from flags and variables, and the public option types convert to it.
+@dynamicMemberLookup
 package struct ProcessSettings: Sendable {
     package let kind: NodeStart.Starter
     /// Whether messages name the flags of `serve`, instead of the arguments in Swift.
@@ -17,16 +18,13 @@ package struct ProcessSettings: Sendable {
     package var directory = ""
     package var listen = ""
     package var tls = TLSFiles(certificate: "", key: "", ca: "")
-    package var peerListener: PeerListener?
-    package var limits = TransportLimits()
+    package var options = ProcessOptions()
     package var system = ProcessSystem()
 
     /// What to do if the directory is empty.
     package var origin = NodeStart.Origin.refuse
     /// The initial members of a single node.
     package var members: ClusterConfiguration?
-    package var rejoins = false
-    package var maximumRejoinCount = 3
 
     /// The addresses given to a host, its own among them.
     package var hosts: [NodeID: String] = [:]
@@ -38,15 +36,9 @@ package struct ProcessSettings: Sendable {
     package var effectTimeout = Duration.seconds(60)
     /// Whether the process is ours to end if a query does not return.
     package var endsAfterHang = false
-    /// Whether it may do what affects the whole process, such as handling signals.
-    package var changesProcess = true
 
-    package var metrics: String?
-    package var health: String?
-    package var audit: String?
     /// Whether the audit records that are in no file pass the logger's level, so that a flag cannot lose them unnoticed.
     package var logsAuditAtEveryLevel = false
-    package var backup: BackupSettings?
     package var keyValue = KeyValueSettings()
 
     package init(_ kind: NodeStart.Starter, _ node: Configuration) {
@@ -57,9 +49,9 @@ package struct ProcessSettings: Sendable {
         if kind != .server { self.node.maximumSharedReplyBytes = 256 << 20 }
     }
 
-    package mutating func adopt(_ options: some ServingOptions) {
-        (metrics, health, audit, backup) = (options.metrics, options.health, options.audit, options.backup)
-        (peerListener, limits) = (options.peerListener, options.limits)
+    package subscript<Value>(dynamicMember option: WritableKeyPath<ProcessOptions, Value>) -> Value {
+        get { options[keyPath: option] }
+        set { options[keyPath: option] = newValue }
     }
 
     /// Makes all paths absolute, so that the program may change its working directory. That of `health` must stay short.
@@ -67,20 +59,20 @@ package struct ProcessSettings: Sendable {
         let base = WorkingDirectory()
         directory = base.resolve(directory)
         tls = tls.resolved(in: base)
-        audit = audit.map(base.resolve)
+        options.audit = options.audit.map(base.resolve)
         keyValue.traces = keyValue.traces.map(base.resolve)
-        if let folder = backup?.directory { backup?.directory = base.resolve(folder) }
-        guard var peers = peerListener else { return }
+        if let folder = options.backup?.directory { options.backup?.directory = base.resolve(folder) }
+        guard var peers = options.peerListener else { return }
         peers.certificate = peers.certificate.map(base.resolve)
         peers.key = peers.key.map(base.resolve)
         peers.ca = peers.ca.map(base.resolve)
         peers.crl = peers.crl.map(base.resolve)
-        peerListener = peers
+        options.peerListener = peers
     }
 
     /// Checks the generation, and then lets `prepare` look at the directory before it is opened.
     package func beginStart(_ prepare: (inout NodeStart) throws(RaftError) -> Void) throws(RaftError) -> NodeStart {
-        guard changesProcess || raft_sockets_leave_signals() else {
+        guard options.changesProcess || raft_sockets_leave_signals() else {
             throw RaftError(
                 .invalidConfiguration,
                 "changesProcess is false, but SwiftNIO would make this process ignore SIGPIPE; call signal(SIGPIPE, SIG_IGN) first"
@@ -103,7 +95,7 @@ package struct ProcessSettings: Sendable {
             )
         }
         let context = try TLSContext(
-            tls.beside(peerListener), keptLists: RevocationFile(in: directory).read(), keptSerials: serials)
+            tls.beside(options.peerListener), keptLists: RevocationFile(in: directory).read(), keptSerials: serials)
         let principal = context.principal
         func refuse(_ reason: String, _ advice: String) -> RaftError {
             RaftError(.transport, "\(tls.certificate) names \(principal.uri): \(reason); \(advice)")
@@ -129,7 +121,7 @@ package struct ProcessSettings: Sendable {
 
     /// Loads the certificates for members.
     func routes(_ tls: TLSContext, _ logger: Logger) throws(RaftError) -> PeerRoutes {
-        guard let peerListener else { return PeerRoutes(tls) }
+        guard let peerListener = options.peerListener else { return PeerRoutes(tls) }
         if peerListener.acceptsMembersOnBoth {
             logger.warning(
                 "members are also accepted at \(listen), by the clients' authorities; remove \(bothOption) once all addresses have a part for members"
@@ -145,7 +137,7 @@ package struct ProcessSettings: Sendable {
     func check(addresses: [NodeID: String], areGiven: Bool, _ logger: Logger) throws(RaftError) {
         // A node that joins may have only the configurations from before its time.
         guard let own = addresses[node.id] else { return }
-        guard let peerListener else {
+        guard let peerListener = options.peerListener else {
             guard MemberAddress(own).peer != nil else { return }
             let text =
                 "this node's address \(own) names a listener for members, but it has none; set \(usesFlags ? "--peer-listen" : "options.peerListener")"
@@ -170,33 +162,6 @@ package struct ProcessSettings: Sendable {
         let tried = newest.addresses.merging(given) { MemberAddress($0).peer == nil ? $1 : $0 }
         try check(addresses: tried, areGiven: false, logger)
     }
-}
-
-/// The settings that only the key-value server has. `ServerConfiguration` describes them.
-package struct KeyValueSettings: Hashable, Sendable {
-    package static let largestValueBytes = 3 << 20
-
-    package var maximumValueBytes = 1_572_864
-    package var maximumTransactionCount = 128
-    package var maximumWatchCount = 20_000
-    package var historyRevisions = 100_000 { didSet { hasOwnHistory = true } }
-    package var historyBytes = 256 << 20 { didSet { hasOwnHistory = true } }
-    package var historyAge: Duration? { didSet { hasOwnHistory = true } }
-    package private(set) var hasOwnHistory = false
-    package var quota: Int?
-    package var traces: String?
-
-    package init() {}
-}
-
-/// The options that `ServerConfiguration`, `NodeOptions` and `HostOptions` have in common.
-package protocol ServingOptions: Sendable {
-    var metrics: String? { get }
-    var health: String? { get }
-    var audit: String? { get }
-    var backup: BackupSettings? { get }
-    var peerListener: PeerListener? { get }
-    var limits: TransportLimits { get }
 }
 
 extension ClusterConfiguration {

@@ -72,13 +72,6 @@ package struct DataHandover {
         return notes
     }
 
-    /// The warning for a node that root runs on the directory of another user.
-    package static func warning(serving path: String) -> String? {
-        guard geteuid() == 0, let owner = FileOwner.of(path), !owner.isRoot else { return nil }
-        return
-            "this node runs as root, but \(path) belongs to \(owner.name), who cannot open root's files; before that user runs the node, run: chown -R \(owner.name) \(path)"
-    }
-
     private static func give(_ paths: [String], to owner: FileOwner) -> String? {
         do throws(Failure) {
             for path in paths { try owner.take(path) }

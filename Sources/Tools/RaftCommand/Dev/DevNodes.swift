@@ -1,47 +1,36 @@
-internal import Raft
-internal import RaftClient
-internal import RaftTransport
+internal import RaftProtocol
+internal import RaftStorage
 
 /// The key-value servers of `raft dev`.
-struct DevNodes: SupervisedCluster {
-    let layout: DevLayout
-    let program = "raft"
-    let variables: [String: String] = [:]
+struct DevNodes: NodeCluster {
+    static let help: String? = Failure.exitCodeHelp
+    static let inherited: [String] = usuallyInherited + ["RAFT_MAX_VALUE_BYTES"]
+    static let usesFreePorts = false
 
-    func untilReady(node: Int?) async throws -> ClusterStatus {
-        let context = try ClusterContext.load(layout.contextFile)
-        let client = try ClientOptions.client(context, .admin, timeout: .seconds(1))
-        while true {
-            // Wait for every node: otherwise a node that cannot start would go unnoticed.
-            if let status = try? await Status.gather(client, context), status.leader != nil,
-                status.nodes.allSatisfy({
-                    $0.status != nil && $0.status?.unavailableReason == nil
-                        || (node != nil && $0.id != node.map(UInt64.init))
-                })
-            {
-                await client.close()
-                return status
-            }
-            try await Task.sleep(for: .milliseconds(50))
+    static func kinds() throws -> [String] {
+        try checkInherited()
+        return []
+    }
+
+    /// Checks the environment variables that the nodes inherit, before a directory is created. A program cannot do that,
+    /// because its own defaults decide what is valid.
+    static func checkInherited(_ environment: @escaping (String) -> String? = Console.environment) throws(Failure) {
+        // The required settings get valid placeholders, so only the variables can cause an error.
+        let required = SettingTable.settings(of: .server).filter(\.isRequired).map {
+            ($0.flag, $0.flag == "--listen" ? "a:1" : "1")
         }
+        let values = SettingValues(flags: Dictionary(uniqueKeysWithValues: required)) {
+            inherited.contains($0) ? environment($0) : nil
+        }
+        _ = try ServePlan(.server, values)
     }
 
-    func currentLeader() async -> Int? {
-        guard let context = try? ClusterContext.load(layout.contextFile),
-            let client = try? ClientOptions.client(context, .admin, timeout: .milliseconds(500))
-        else { return nil }
-        let status = try? await Status.gather(client, context)
-        await client.close()
-        return (status?.leader).map(Int.init)
-    }
+    let layout: DevLayout
+    var program: String { "raft" }
 
-    func leader(in status: ClusterStatus) -> Int? { status.leader.map(Int.init) }
-
-    func report(_ status: ClusterStatus, processes: [Int: Int32], restarts: Bool) -> String {
-        DevReport(layout: layout, status: status, processes: processes, restarts: restarts).text
-    }
-
-    func report(_ status: ClusterStatus, back node: Int, process: Int32) -> String {
-        DevReport.back(node: node, process: process, leader: leader(in: status))
+    func report(_ statuses: [MemberStatus?], processes: [Int: Int32], restarts: Bool) -> String {
+        DevReport(
+            layout: layout, roles: statuses.map { $0?.role ?? "starting" }, processes: processes, restarts: restarts
+        ).text
     }
 }

@@ -1,9 +1,8 @@
-internal import RaftClient
-
 /// The text that `raft dev` prints when the cluster is ready: the nodes, and commands to try.
 struct DevReport {
     let layout: DevLayout
-    let status: ClusterStatus
+    /// Those of node 1, 2, ….
+    let roles: [String]
     let processes: [Int: Int32]
     /// Whether a node that has ended is restarted.
     let restarts: Bool
@@ -15,7 +14,7 @@ struct DevReport {
         var table = Table(["NODE", "ADDRESS", "PROCESS", "ROLE", "LOG"])
         for (position, address) in layout.addresses.enumerated() {
             let id = position + 1
-            let role = status.nodes.first { $0.id == UInt64(id) }?.status?.role ?? "starting"
+            let role = roles[position]
             table.add([
                 .init("\(id)"), .init(address), .init(processes[id].map(String.init) ?? "-"),
                 .init(role, role == "leader" ? .green : .plain), .init(DevLayout.shown(layout.log(id))),
@@ -24,7 +23,7 @@ struct DevReport {
         let file = DevLayout.shown(layout.contextFile)
         let context = file == "raft-dev/context.json" ? "" : " --context \(ShellWord.quoted(file))"
         let program = ShellWord.quoted(program)
-        let leader = status.leader.flatMap { processes[Int($0)] }
+        let leader = roles.firstIndex(of: "leader").flatMap { processes[$0 + 1] }
         let kill =
             leader.map { "  kill -9 \($0)    # the leader; \(consequence)\n" } ?? ""
         return """
@@ -36,12 +35,6 @@ struct DevReport {
             Ctrl-C stops the nodes; the same command starts them again with their data.
 
             """
-    }
-
-    /// The message for a node that is ready again after a restart.
-    static func back(node: Int, process: Int32, leader: Int?) -> String {
-        let who = leader.map { $0 == node ? "it leads" : "node \($0) leads" } ?? "there is no leader yet"
-        return "node \(node) is back (process \(process)); \(who)"
     }
 
     /// Describes what happens when the leader is killed.

@@ -1,3 +1,4 @@
+internal import Logging
 internal import RaftPlatform
 
 #if canImport(FoundationEssentials)
@@ -11,8 +12,16 @@ internal import RaftPlatform
 /// Linux drops code that has not run for a while. The node's thread then waits for several reads in a row when it next
 /// needs that code, and on a busy disk it sends no heartbeat for longer than an election timeout.
 enum ProgramCode {
+    /// Reading all code would delay the start, which is usually complete after five seconds.
+    static func lockAfterStart(logger: Logger) async {
+        guard (try? await Task.sleep(for: .seconds(5))) != nil, let byteCount = lock() else { return }
+        logger.info(
+            "cannot lock the program's \(byteCount >> 20 + 1) MiB in memory, so a busy disk can delay heartbeats; raise the limit (ulimit -l, LimitMEMLOCK)"
+        )
+    }
+
     /// - Returns: the size of the code if it exceeds the process's limit of locked memory; otherwise nil.
-    static func lock() -> Int? {
+    private static func lock() -> Int? {
         guard raft_has(RAFT_PROC_FILES) else { return nil }
         let all = ranges(in: (try? String(contentsOfFile: "/proc/self/maps", encoding: .utf8)) ?? "")
         let failureCount = all.count { mlock(UnsafeRawPointer(bitPattern: $0.lowerBound), $0.count) != 0 }

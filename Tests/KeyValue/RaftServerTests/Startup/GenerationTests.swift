@@ -95,7 +95,8 @@ struct GenerationTests {
         let restored = try restore(await run(lab.configuration()).backup, as: "new")
         var ids: [UInt64] = []
         for var configuration in [try lab.configuration(), restored, restored] {
-            (configuration.certificate, configuration.key) = (file("host.pem"), file("host-key.pem"))
+            configuration.tls.certificate = file("host.pem")
+            configuration.tls.key = file("host-key.pem")
             try await lab.withService(configuration) { service, client in
                 _ = try await client.get([1])
                 let connection = try await EtcdClient(

@@ -111,6 +111,28 @@ struct NodeServiceTests {
         }
     }
 
+    @Test("The node runs with the program's settings, also where the server has other defaults")
+    func nodeSettings() async throws {
+        var own = try configuration()
+        own.node.maximumSessions = 7
+        own.node.maximumTailBytes = 1 << 20
+        own.node.maximumKeptBytes = 1000
+        own.node.snapshotPolicy = .manual
+        try await withService(own) { service, _ in
+            let used = service.node.configuration
+            #expect(used.maximumSessions == 7)
+            #expect(used.maximumTailBytes == 1 << 20)
+            #expect(used.maximumKeptBytes == 1000)
+            #expect(used.snapshotPolicy == .manual)
+        }
+        try await withService { service, _ in
+            let used = service.node.configuration
+            #expect(used.replacesOutvotedState)
+            #expect(used.maximumTailBytes == 8 << 20)
+            #expect(used.maximumKeptBytes <= 16 << 20)
+        }
+    }
+
     @Test("A session write repeated after a restart is applied once, and an operator can see the session")
     func sessions() async throws {
         var request = PutRequest(key: [1], value: [1])
@@ -345,16 +367,16 @@ struct NodeServiceTests {
 
     @Test("A failed start leaves nothing behind, and a correct start works afterwards")
     func failedStarts() async throws {
-        #expect(try await failure { $0.id = 2 }?.code == .transport)
-        #expect(try await failure { $0.cluster = "other" }?.code == .transport)
+        #expect(try await failure { $0.node.id = 2 }?.code == .transport)
+        #expect(try await failure { $0.node.cluster = "other" }?.code == .transport)
         #expect(
             try await failure {
-                $0.certificate = directory.file("client.pem")
-                $0.key = directory.file("client-key.pem")
+                $0.tls.certificate = directory.file("client.pem")
+                $0.tls.key = directory.file("client-key.pem")
             }?.code == .transport)
         #expect(try await failure { $0.firstStart = .refuse }?.code == .wrongDirectory)
         #expect(try await failure { $0.listen = "127.0.0.1" }?.code == .transport)
-        #expect(try await failure { $0.heartbeatInterval = .seconds(1) }?.code == .invalidConfiguration)
+        #expect(try await failure { $0.node.heartbeatInterval = .seconds(1) }?.code == .invalidConfiguration)
         #expect(!FileManager.default.fileExists(atPath: directory.file("data")))
         try await withService { _, client in _ = try await client.put([1], [2]) }
         let other = try ClusterConfiguration(voters: [.init(id: 2, address: "127.0.0.1:8")])

@@ -27,7 +27,8 @@ struct WitnessTests {
         try lab.authority.issue(try Principal(cluster: "test", node: 1), hosts: ["127.0.0.1"])
             .write(certificate: file("host.pem"), key: file("host-key.pem"))
         var configuration = try lab.configuration()
-        (configuration.certificate, configuration.key) = (file("host.pem"), file("host-key.pem"))
+        configuration.tls.certificate = file("host.pem")
+        configuration.tls.key = file("host-key.pem")
         configuration.isWitness = true
         let service = try await NodeService.start(configuration, logger: lab.logger)
         let tls = try ExternalTLSContext(

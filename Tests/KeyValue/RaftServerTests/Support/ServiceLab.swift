@@ -30,8 +30,8 @@ struct ServiceLab {
             certificate: directory.file("node.pem"), key: directory.file("node-key.pem"), ca: directory.file("ca.pem"))
         configuration.firstStart = .bootstrap
         configuration.members = try ClusterConfiguration(voters: [.init(id: 1, address: "127.0.0.1:9")])
-        configuration.electionTimeout = .milliseconds(200)...(.milliseconds(400))
-        configuration.heartbeatInterval = .milliseconds(50)
+        configuration.node.electionTimeout = .milliseconds(200)...(.milliseconds(400))
+        configuration.node.heartbeatInterval = .milliseconds(50)
         return configuration
     }
 

@@ -1,27 +1,39 @@
 internal import RaftPlatform
 
 /// The user and group of a file.
-struct FileOwner: Hashable {
-    let user: uid_t
-    let group: gid_t
+package struct FileOwner: Hashable, Sendable {
+    package let user: UInt32
+    package let group: UInt32
 
-    var isRoot: Bool { user == 0 }
-    var name: String { getpwuid(user).map { String(cString: $0.pointee.pw_name) } ?? "\(user)" }
+    package init(user: UInt32, group: UInt32) {
+        self.user = user
+        self.group = group
+    }
+
+    package var isRoot: Bool { user == 0 }
+    package var name: String { getpwuid(user).map { String(cString: $0.pointee.pw_name) } ?? "\(user)" }
 
     /// The user of the package's service; nil if this machine has none.
-    static var service: FileOwner? {
+    package static var service: FileOwner? {
         getpwnam("raft").map { FileOwner(user: $0.pointee.pw_uid, group: $0.pointee.pw_gid) }
     }
 
-    static func of(_ path: String) -> FileOwner? {
+    package static func of(_ path: String) -> FileOwner? {
         var status = stat()
         return stat(path, &status) == 0 ? FileOwner(user: status.st_uid, group: status.st_gid) : nil
+    }
+
+    /// The warning for a node that root runs on the directory of another user.
+    static func warning(serving path: String) -> String? {
+        guard geteuid() == 0, let owner = of(path), !owner.isRoot else { return nil }
+        return
+            "this node runs as root, but \(path) belongs to \(owner.name), who cannot open root's files; before that user runs the node, run: chown -R \(owner.name) \(path)"
     }
 
     /// Gives this owner what root owns at and below `path`, durably.
     ///
     /// The owner can change the tree meanwhile. So the walk uses descriptors, and leaves symbolic and hard links alone.
-    func take(_ path: String) throws(Failure) { try take(path, in: AT_FDCWD, shownAs: path) }
+    package func take(_ path: String) throws(Failure) { try take(path, in: AT_FDCWD, shownAs: path) }
 
     private func take(_ name: String, in folder: Int32, shownAs path: String) throws(Failure) {
         let file = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
