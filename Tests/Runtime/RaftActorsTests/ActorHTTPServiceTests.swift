@@ -4,11 +4,11 @@ import NIOEmbedded
 import TestSupport
 import Testing
 
-@testable import RaftNodes
 @testable import RaftActors
+@testable import RaftNodes
 @testable import RaftProcess
 
-private struct Shelf: ReplicatedActor {
+private struct StrictShelf: ReplicatedActor {
     static let kind = "shelf"
     static let messages: [any ActorMessage<Self>.Type] = [Put.self, Both.self]
     static let queries: [any ActorQuery<Self>.Type] = [Both.self]
@@ -17,23 +17,23 @@ private struct Shelf: ReplicatedActor {
         static let name = "put"
         var counts: [Int]?
         var dates: [String: Date]?
-        func apply(to shelf: inout Shelf) {}
+        func apply(to shelf: inout StrictShelf) {}
     }
     struct Both: ActorMessage, ActorQuery {
-        typealias Target = Shelf
+        typealias Target = StrictShelf
         static let name = "both"
-        func apply(to shelf: inout Shelf) {}
-        func answer(from shelf: Shelf) -> Int { 0 }
+        func apply(to shelf: inout StrictShelf) {}
+        func answer(from shelf: StrictShelf) -> Int { 0 }
     }
 }
 
 private enum Shop: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [Shelf.self]
+    static let actors: [any ReplicatedActor.Type] = [StrictShelf.self]
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
 private enum StrictShop: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [Shelf.self]
+    static let actors: [any ReplicatedActor.Type] = [StrictShelf.self]
     static let acceptsNumericDates = false
     static func allows(_ call: ActorCall) -> Bool { true }
 }

@@ -1,3 +1,4 @@
+import RaftTransport
 import Testing
 
 @testable import RaftNodes
