@@ -44,6 +44,20 @@ package struct DevLayout {
         return "curl \(files) https://\(addresses[0])\(path)"
     }
 
+    /// The nodes, as `dev` prints them.
+    ///
+    /// - Parameter roles: those of node 1, 2, …; nil for no such column.
+    package func table(processes: [Int: Int32], roles: [String]? = nil) -> Table {
+        var table = Table(["NODE", "ADDRESS", "PROCESS"] + (roles == nil ? ["LOG"] : ["ROLE", "LOG"]))
+        for (id, address) in zip(1..., addresses) {
+            var cells: [Table.Cell] = [.init("\(id)"), .init(address), .init(processes[id].map(String.init) ?? "-")]
+            if let role = roles?[id - 1] { cells.append(.init(role, role == "leader" ? .green : .plain)) }
+            cells.append(.init(Self.shown(log(id))))
+            table.add(cells)
+        }
+        return table
+    }
+
     /// The arguments of `raft` that give a node its identity, address and data.
     package func serveArguments(_ id: Int, data: String) -> [String] {
         [

@@ -69,15 +69,10 @@ extension ProgramCluster {
 
     /// - Parameter advice: how to try the cluster.
     package func report(processes: [Int: Int32], restarts: Bool, advice: String) -> String {
-        var table = Table(["NODE", "ADDRESS", "PROCESS", "LOG"])
-        for (id, address) in zip(1..., layout.addresses) {
-            let cells = ["\(id)", address, processes[id].map(String.init) ?? "-", DevLayout.shown(layout.log(id))]
-            table.add(cells.map { .init($0) })
-        }
         let file = DevLayout.shown(layout.contextFile)
         let isFound = file == "raft-dev/context.json" && Console.setting(Console.environment("RAFT_CONTEXT")) == nil
         return """
-            \(table.text(color: Console.usesColor))
+            \(layout.table(processes: processes).text(color: Console.usesColor))
             Ready. Run clients in another terminal, \(isFound ? "in this directory" : "with RAFT_CONTEXT=\(ShellWord.quoted(layout.contextFile))")
             \(advice)
             A node that you kill \(restarts ? "comes back" : "stays down (--no-restart)").

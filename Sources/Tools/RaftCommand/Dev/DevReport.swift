@@ -11,15 +11,6 @@ struct DevReport {
     var color = Console.usesColor
 
     var text: String {
-        var table = Table(["NODE", "ADDRESS", "PROCESS", "ROLE", "LOG"])
-        for (position, address) in layout.addresses.enumerated() {
-            let id = position + 1
-            let role = roles[position]
-            table.add([
-                .init("\(id)"), .init(address), .init(processes[id].map(String.init) ?? "-"),
-                .init(role, role == "leader" ? .green : .plain), .init(DevLayout.shown(layout.log(id))),
-            ])
-        }
         let file = DevLayout.shown(layout.contextFile)
         let context = file == "raft-dev/context.json" ? "" : " --context \(ShellWord.quoted(file))"
         let program = ShellWord.quoted(program)
@@ -27,7 +18,7 @@ struct DevReport {
         let kill =
             leader.map { "  kill -9 \($0)    # the leader; \(consequence)\n" } ?? ""
         return """
-            \(table.text(color: color))
+            \(layout.table(processes: processes, roles: roles).text(color: color))
             Try, in another terminal in the same directory:
               \(program) put a 1\(context) && \(program) get a\(context)
               \(program) status\(context)
