@@ -29,7 +29,7 @@ enum CountersInOneGroup: ActorService {
     static func allows(_ call: ActorCall) -> Bool { false }
 }
 
-struct EnumCounters: Application, Codable {
+struct EnumCounters: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable { case add(id: String, amount: Int) }
     private var counters: [String: Counter] = [:]
 

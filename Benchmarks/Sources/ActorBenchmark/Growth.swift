@@ -140,7 +140,7 @@ struct Growth {
 
     /// The replica's snapshot is written to memory, so it includes one copy of its bytes, and no checksum or disk.
     private func snapshotCosts(with burden: Burden, on host: ActorHost<Service>) async throws -> Costs {
-        let replica = try host.application.raft.group("actors-0-of-1")
+        let replica = try host.raft.group("actors-0-of-1").applicationEngine.raft
         var written: [UInt8] = []
         var copied: [UInt8] = []
         var snapshots: [Double] = []

@@ -55,7 +55,7 @@ struct Instructions {
         switch work {
         case .message, .messageAtNode:
             try await site.withActorHosts(CountersInOneGroup.self, count: 1, configure: configure) { hosts in
-                let (host, node) = (hosts[0], try hosts[0].application.group("actors-0-of-1"))
+                let (host, node) = (hosts[0], try hosts[0].raft.group("actors-0-of-1"))
                 try await add(rounds) { id in
                     try await work == .message
                         ? host.actor(Counter.self, id).send(Add(), timeout: .seconds(60)) : node.send(Add(), to: id)
@@ -64,7 +64,7 @@ struct Instructions {
         case .enumCase, .enumCaseAtNode:
             try await withRaftHost(
                 id: 1, directory: site.newDirectory(), listen: site.address(1), tls: site.tls(1), hosts: site.hosts(1),
-                options: site.options, configure: configure, logger: site.logger, application: { _ in EnumCounters() },
+                options: site.options, configure: configure, logger: site.logger, machine: { _ in EnumCounters() },
                 { host in
                     try await host.create("counters", on: [1])
                     let (client, node) = (host.client(of: "counters"), try host.group("counters"))

@@ -52,6 +52,6 @@ struct Memory {
 
 extension ActorHost {
     func makeSnapshots() async throws {
-        for name in application.raft.groupNames { try await application.raft.group(name).triggerSnapshot() }
+        for name in raft.groupNames { try await raft.group(name).triggerSnapshot() }
     }
 }

@@ -117,7 +117,7 @@ struct Load<Counter: VoteCounter> {
         } else if settings.call == .write {
             try await node.write(vote)
         } else {
-            var options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader(), waitsForLeader: true)
+            var options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader())
             options.session = session?.next()
             _ = try await node.propose(vote, options: options)
             if let request = options.session { session?.answered(request.sequence) }

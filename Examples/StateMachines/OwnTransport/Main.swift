@@ -32,10 +32,9 @@ struct Example {
                 transport: transport, loops: .threads(), bootstrap: members, snapshots: MemorySnapshotStore())
         }
         let patience = Duration.seconds(60)
-        let options = ProposalOptions(timeout: patience, forwarding: .toLeader(), waitsForLeader: true)
 
         for node in nodes[..<2] { try await node.start() }
-        print("after an election, the total is", try await nodes[0].propose(.init(amount: 5), options: options))
+        print("after an election, the total is", try await nodes[0].write(.init(amount: 5), timeout: patience))
 
         for node in nodes[..<2] {
             // The leader has applied the write by now, but a follower may have applied nothing yet.
@@ -46,7 +45,7 @@ struct Example {
         try await nodes[2].until(within: patience) { $0.snapshot != nil }
         print("node 3 has got a snapshot")
 
-        _ = try await nodes[2].propose(.init(amount: -1), options: options)
+        try await nodes[2].write(.init(amount: -1), timeout: patience)
         while !nodes.contains(where: { $0.status.differingMembers == [1] }) {
             try await Task.sleep(for: .milliseconds(100))
         }

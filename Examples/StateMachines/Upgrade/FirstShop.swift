@@ -1,6 +1,6 @@
 import RaftNodes
 
-struct FirstShop: Application, Codable {
+struct FirstShop: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable { case buy(String) }
     enum Effect: Codable { case charge(String) }
     private(set) var soldCount = 0

@@ -43,7 +43,7 @@ struct Program {
         }
     }
 
-    static func serve<Release: Application & Sendable>(
+    static func serve<Release: ReplicatedApplication & Sendable>(
         _ shop: Release, version: UInt32, _ id: String, in directory: String
     ) async throws {
         guard let id = UInt64(id), (1...3).contains(id) else { throw usage }
@@ -51,16 +51,16 @@ struct Program {
         options.clients.allowCommands()
         func configure(_ configuration: inout Configuration) { configuration.applicationVersion = version }
         try await withRaftNode(
-            id: NodeID(id), directory: directory, application: shop, listen: address(id), tls: tls("node-\(id)"),
+            id: NodeID(id), directory: directory, machine: shop, listen: address(id), tls: tls("node-\(id)"),
             members: [1: address(1), 2: address(2), 3: address(3)], options: options,
             configure: configure
         ) { node in
             async let _ = node.performEffects { effect, id in try say("effect \(id): \(effect)") }
-            for try await state in node.changes(of: { "\(copy $0)" }) { try say("state \(state.value)") }
+            for try await state in node.state.changes(of: { "\(copy $0)" }) { try say("state \(state.value)") }
         }
     }
 
-    static func call<Release: Application>(
+    static func call<Release: ReplicatedApplication>(
         _ release: Release.Type, _ body: @Sendable (ClusterClient<Release>) async throws -> Void
     ) async throws {
         try await withClusterClient(release, endpoints: (1...3).map(address), tls: tls("client"), body)

@@ -1,6 +1,6 @@
 import RaftNodes
 
-struct Shop: Application, Codable {
+struct Shop: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable {
         case buy(String)
         case reserve(String)  // new

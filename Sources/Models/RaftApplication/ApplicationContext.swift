@@ -1,7 +1,7 @@
 public import Raft
 
-/// The time, the timers and the effects of an ``Application``, while it applies a command or fires a timer.
-public struct ApplicationContext<Machine: Application>: Sendable {
+/// The time, the timers and the effects of a ``ReplicatedApplication``, while it applies a command or fires a timer.
+public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// The entry that is being applied.
     /// Its index can serve as a unique id.
     public private(set) var entry = LogID.zero
@@ -19,7 +19,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     /// The `Configuration.applicationVersion` that the cluster had when the entry was written. It is the same on every
     /// member and in every replay, so `if context.version >= 2` changes what a command does for new entries only.
     public internal(set) var version: UInt32 = 0
-    /// False for a command that was written before ``Application/firstVersion``. The node stops if such a command reads the
+    /// False for a command that was written before ``ReplicatedApplication/firstVersion``. The node stops if such a command reads the
     /// time, sets a timer or requests an effect, because members with the earlier program have done none of that.
     public var hasTime: Bool { misuse == nil }
     /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
@@ -73,7 +73,7 @@ public struct ApplicationContext<Machine: Application>: Sendable {
     var dueTimeOfHeld: LeaderTime? { earlier.setsTrappedTimersAside ? nil : time }
 
     /// Asks for work outside the cluster. The leader does it at least once, with
-    /// `ApplicationNode.performEffects(maximumConcurrent:timeout:_:)`.
+    /// `RaftNode.performEffects(maximumConcurrent:timeout:_:)`.
     ///
     /// The leader logs the effects of an entry before it runs them. So an id keeps its value, even if a changed program
     /// requests other effects for that entry.

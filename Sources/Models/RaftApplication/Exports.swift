@@ -1,2 +1,2 @@
-// An application is a `Codable` state machine.
+// An application is a state machine.
 @_exported public import Raft

@@ -4,7 +4,7 @@ extension ReleaseOutline {
     /// The outline of an application, or of the actors that it holds.
     ///
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    package init<Machine: Application>(
+    package init<Machine: ReplicatedApplication>(
         application _: Machine.Type, initial: Machine?, version: UInt32, build: String, start: Start = Start()
     ) {
         self.init(version: version, build: build, start: start) { outline in

@@ -175,7 +175,7 @@ final class KeyValueProcess: @unchecked Sendable {
 
     /// Cleans the state, and checks all of it from time to time, on the loop where commands are applied.
     private func lookAtState(_ running: Running) {
-        running.node.look(.local, timeout: nil) { [groundTruth, id] machine in
+        running.node.readState(.local, timeout: nil) { [groundTruth, id] machine in
             do {
                 try machine.maintain()
                 _ = try machine.clean()

@@ -27,7 +27,7 @@ struct ProposalOptionsTests {
             try await node.propose(all: [.init(4), .init(5)], options: options).map { try $0.get().amount } == [4, 5])
         let forwarded = ProposalOptions(forwarding: .toLeader())
         let error = await #expect(throws: RaftError.self) { try await node.propose(.init(3), options: forwarded) }
-        #expect(error?.code == .invalidConfiguration && error?.message.contains("ReplicatedOutput") == true)
+        #expect(error?.code == .invalidConfiguration && error?.message.contains("make it Codable") == true)
         let batch = await node.propose(all: [.init(4)], options: forwarded)
         let refusal = #expect(throws: RaftError.self) { try batch[0].get() }
         #expect(refusal?.code == .invalidConfiguration)

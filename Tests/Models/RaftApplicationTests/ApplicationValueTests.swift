@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The values that an application works with")
 struct ApplicationValueTests {
-    private struct Mailer: Application, Codable {
+    private struct Mailer: ReplicatedApplication, Codable {
         struct Command: ReplicatedCommand, Codable {}
         typealias Effect = String
         var sent: [EffectID] = []
@@ -25,15 +25,16 @@ struct ApplicationValueTests {
 
     @Test("Codable outputs are read as they were written, and other bytes are refused")
     func outputs() throws {
-        func copy<Value>(_ output: CodedOutput<Value>) throws -> Value {
-            var bytes: [UInt8] = [9]
-            output.encode(into: &bytes)
-            return try CodedOutput<Value>(decoding: bytes.dropFirst()).value
+        func copy<Value: Sendable>(_ value: Value) throws -> Value {
+            let codec = try #require(OutputCodec<HostedOutput<Value>>.found)
+            let bytes = [9] + codec.encode(HostedOutput(value, caller: "ann"))
+            return try codec.decode(bytes.dropFirst()).output(for: "ann")
         }
-        for id in [UUID(), nil] { #expect(try copy(CodedOutput(id)) == id) }
-        for names in [["a", "b"], []] { #expect(try copy(CodedOutput(names)) == names) }
-        try copy(CodedOutput())
-        #expect(throws: RaftError.self) { try CodedOutput<[String]>(decoding: [1]) }
+        for id in [UUID(), nil] { #expect(try copy(id) == id) }
+        for names in [["a", "b"], []] { #expect(try copy(names) == names) }
+        try copy(())
+        let codec = try #require(OutputCodec<HostedOutput<[String]>>.found)
+        #expect(throws: RaftError.self) { try codec.decode([1]) }
     }
 
     @Test("A duration can be subtracted from a time")

@@ -3,7 +3,7 @@ import RaftApplication
 import RaftSimulation
 import Testing
 
-private struct Shop: Application, Codable {
+private struct Shop: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable {
         case nothing, date, uuid, order, answer, timers, effects, random
         case fill(Int)

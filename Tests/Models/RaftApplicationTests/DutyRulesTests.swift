@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftApplication
 
-private struct Courier: Application, Codable {
+private struct Courier: ReplicatedApplication, Codable {
     typealias Effect = String
 
     static func limits(of queue: String) -> EffectLimits {

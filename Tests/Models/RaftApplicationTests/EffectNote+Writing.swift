@@ -1,5 +1,4 @@
 @testable import Raft
-
 @testable import RaftApplication
 
 // Writes notes as a leader of 0.8.0 does below cluster version 7, so that tests can replay them.
@@ -21,7 +20,7 @@ extension PendingEffects {
     /// Returns the ids of finished effects, each followed by at most one note.
     ///
     /// - Parameter applied: the last entry whose effects are known.
-    func report<Machine: Application>(
+    func report<Machine: ReplicatedApplication>(
         _ done: [EffectID], through applied: LogIndex, of machine: Machine.Type
     ) -> [EffectID] where Machine.Effect == Effect {
         let finished = Set(done)

@@ -1,7 +1,7 @@
-@testable import Raft
 import TestSupport
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 @testable import RaftSimulation
 
@@ -28,14 +28,14 @@ private enum Firm: ActorService {
 
 private struct Order: ReplicatedCommand, Codable {}
 
-private struct OldShop: Application, Codable {
+private struct OldShop: ReplicatedApplication, Codable {
     enum Effect: Codable { case ship }
 
     func apply(_ order: Order, in context: inout Context) { context.request(.ship) }
 }
 
 /// It adds an effect, and forgets `if context.version`.
-private struct NewShop: Application, Codable {
+private struct NewShop: ReplicatedApplication, Codable {
     enum Effect: Codable { case ship, receipt }
 
     func apply(_ order: Order, in context: inout Context) {
@@ -44,7 +44,7 @@ private struct NewShop: Application, Codable {
     }
 }
 
-private struct Printer: Application, Codable {
+private struct Printer: ReplicatedApplication, Codable {
     struct Effect: Codable {
         enum CodingKeys: CodingKey { case pages }
         var pages: Int

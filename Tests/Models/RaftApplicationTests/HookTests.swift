@@ -48,7 +48,7 @@ struct HookTests {
 
     @Test("An output gives the program's value through two wrappers")
     func output() {
-        let output = HostedOutput(CodedOutput(7), caller: nil)
-        #expect(output.outputHooks?.programValue as? Int == 7)
+        let output = HostedOutput(Group.Output(decoding: [7]), caller: nil)
+        #expect(HostedApplication<Group>.machineHooks?.programOutput(output) as? [UInt8] == [7])
     }
 }

@@ -4,7 +4,7 @@ import Testing
 @testable import RaftApplication
 
 /// An application that a test drives entry by entry, without a node.
-struct LoneReplica<Machine: Application> {
+struct LoneReplica<Machine: ReplicatedApplication> {
     var machine: HostedApplication<Machine>
     /// The time of the next entries.
     var time = LeaderTime(sinceEpoch: .seconds(1000))

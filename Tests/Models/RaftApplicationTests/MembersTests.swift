@@ -35,7 +35,7 @@ private struct SecondJobs: StateMachine, Codable {
     }
 }
 
-private struct Journal: Application, Codable {
+private struct Journal: ReplicatedApplication, Codable {
     static let appliesMembersFromVersion: UInt32? = 2
     static let migrations = [StateMigration<Self>(to: 2) { $0.lines.append("migration") }]
     var lines: [String] = []

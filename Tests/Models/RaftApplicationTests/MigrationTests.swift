@@ -2,7 +2,7 @@ import RaftApplication
 import RaftSimulation
 import Testing
 
-private struct Journal: Application, Codable {
+private struct Journal: ReplicatedApplication, Codable {
     static let migrations = [
         StateMigration<Self>(to: 3) { $0.lines.append("three") }, StateMigration(to: 2) { $0.lines.append("two") },
     ]

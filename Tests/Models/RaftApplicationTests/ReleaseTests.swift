@@ -24,7 +24,7 @@ private enum Work: Codable, Equatable {
     case ship(Int)
 }
 
-private struct Shop: Application, Codable {
+private struct Shop: ReplicatedApplication, Codable {
     typealias Effect = Work
     enum CodingKeys: CodingKey { case total }
     var total = 0

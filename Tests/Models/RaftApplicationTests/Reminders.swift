@@ -1,7 +1,7 @@
 import RaftApplication
 
 /// Sets a timer for each reminder, and asks for an effect when it fires.
-struct Reminders: Application, Codable {
+struct Reminders: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable {
         case set(String, after: Duration)
         case cancel(String)

@@ -15,7 +15,7 @@ private struct Counter: StateMachine, Codable {
 }
 
 /// The second one, which can also add later.
-private struct LaterCounter: Application, Codable {
+private struct LaterCounter: ReplicatedApplication, Codable {
     struct Add: ReplicatedCommand, Codable {
         var amount: Int
         var isLater: Bool?
@@ -68,21 +68,21 @@ private struct Lab {
         return nodes
     }
 
-    func application<Machine: Application & Sendable>(_ machine: Machine, _ id: NodeID) async throws -> ApplicationNode<
-        Machine
-    > {
+    func application<Machine: ReplicatedApplication & Sendable>(_ machine: Machine, _ id: NodeID) async throws
+        -> RaftNode<Machine>
+    {
         let loops = NodeLoops.threads()
         var configuration = configuration(id)
         configuration.applicationVersion = Machine.firstVersion
         let clock = { @Sendable [skews, began] in
             LeaderTime(sinceEpoch: .seconds(1000) + began.duration(to: .now) + skews.withLock { $0[id] ?? .zero })
         }
-        let node = try ApplicationNode<Machine>(
-            configuration, on: loops.loop, wallClock: clock,
+        let node = try ApplicationEngine<Machine>(
+            configuration, on: loops.loop, leaderTime: clock,
             logger: Logger(label: "test")
         ) { configuration throws(RaftError) in try make(HostedApplication(machine), configuration, loops) }
         try await node.raft.start()
-        return node
+        return node.makeProgramNode()
     }
 }
 
@@ -204,13 +204,13 @@ struct WaitingTests {
             try await Task.sleep(for: oneHangs && text == "0" && isFirst ? .seconds(1000) : .milliseconds(5))
         }
         _ = try await retrying { try await node.propose(.setMany(20)) }
-        try await node.until { $0.fired.count == 20 }
+        try await node.state.until { $0.fired.count == 20 }
         try await eventually("all are done") { try await node.propose(.cancel("")) == 0 }
         let end = seen.withLock { $0 }
         #expect(Set(end.ids).count == 20)
         #expect(oneHangs ? end.ids.count > 20 : end.most <= 3)
         await #expect(throws: RaftError.self) { try await node.performEffects { _, _ in } }
-        await node.raft.stop()
+        await node.stop()
         try await performing
     }
 
@@ -224,8 +224,8 @@ struct WaitingTests {
         }
         _ = try await retrying { try await node.propose(.set("a", after: .zero)) }
         try await eventually("it is repeated") { highest.withLock { $0 > 1 } }
-        #expect(node.gauges["failing_effects"] == 1)
-        await node.raft.stop()
+        #expect(node.applicationEngine.gauges["failing_effects"] == 1)
+        await node.stop()
         try await performing
     }
 
@@ -236,13 +236,16 @@ struct WaitingTests {
         let nodes = [try await lab.application(Reminders(), 1), try await lab.application(Reminders(), 2)]
         for node in nodes {
             try await eventually("the command is applied") {
-                (try? await node.propose(.cancel(""), options: .init(timeout: .seconds(60)))) != nil
+                (try? await node.propose(.cancel(""), options: .init(timeout: .seconds(60), forwarding: .toLeader())))
+                    != nil
             }
         }
         let times = try await nodes[0].state.first { $0.times }.value
         #expect(times.count >= 2 && times.allSatisfy { (.seconds(1000)..<(.seconds(10_000))).contains($0.sinceEpoch) })
         try await eventually("the clock is named") {
-            nodes.contains { $0.agendaStatus?.problems.contains { $0.contains("clock of node \(wrong)") } == true }
+            nodes.contains {
+                $0.applicationEngine.agendaStatus?.problems.contains { $0.contains("clock of node \(wrong)") } == true
+            }
         }
         try await eventually("a follower refuses a command that names the current term") {
             guard let follower = nodes.first(where: { $0.status.role == .follower }) else { return false }
@@ -253,11 +256,7 @@ struct WaitingTests {
                 return error.code == .notLeader || error.code == .leaderChanged
             }
         }
-        var options = ProposalOptions()
-        #expect(!options.isForwardingChosen && ProposalOptions(forwarding: .never).isForwardingChosen)
-        options.forwarding = .never
-        #expect(options.isForwardingChosen)
-        for node in nodes { await node.raft.stop() }
+        for node in nodes { await node.stop() }
     }
 
     @Test("An operator sets the time back once, and it stays there after a restart", arguments: [true, false])
@@ -266,7 +265,8 @@ struct WaitingTests {
         lab.skews.withLock { $0[1] = .seconds(1_000_000) }
         var node = try await lab.application(Reminders(), 1)
         func view() async throws -> AgendaView<Reminders> {
-            try await withCheckedThrowingContinuation { task in node.viewAgenda(timeout: nil) { task.resume(with: $0) }
+            try await withCheckedThrowingContinuation { task in
+                node.applicationEngine.viewAgenda(timeout: nil) { task.resume(with: $0) }
             }
         }
         func reset(_ view: AgendaView<Reminders>) async -> String? {
@@ -276,18 +276,20 @@ struct WaitingTests {
         }
         _ = try await retrying { try await node.propose(.set("a", after: .seconds(50_000))) }
         lab.skews.withLock { $0 = [:] }
-        try await eventually("the offset shows") { [node] in node.gauges["time_offset_seconds"] ?? 0 > 990_000 }
+        try await eventually("the offset shows") { [node] in
+            node.applicationEngine.gauges["time_offset_seconds"] ?? 0 > 990_000
+        }
         let before = try await view()
         #expect(await reset(before) == nil)
         #expect(await reset(before)?.contains("not ahead") == true)
         try await node.propose(.cancel(""))
-        await node.raft.stop()
+        await node.stop()
         node = try await lab.application(Reminders(), 1)
         _ = try await retrying { try await node.propose(.cancel("")) }
         #expect(try await node.read { $0.times.map { $0.sinceEpoch < .seconds(10_000) } } == [false, true, true])
         let due = try #require(try await view().timers(limit: 1).first?.due).sinceEpoch
         #expect((due - .seconds(movesTimers ? 51_000 : 1_051_000)).magnitude < .seconds(1000))
-        await node.raft.stop()
+        await node.stop()
     }
 
     @Test("Waits that have ended keep nothing, although no entry arrives")
@@ -358,15 +360,19 @@ struct WaitingTests {
         try await old[0].triggerSnapshot()
         await old[0].stop()
         let first = try await lab.application(LaterCounter(), 1)
-        #expect(try await retrying { try await first.propose(.init(amount: 2)) } == 3)
+        #expect(
+            try await retrying { try await first.propose(.init(amount: 2), options: .init(forwarding: .toLeader())) }
+                == 3)
         let refusal = await #expect(throws: RaftError.self) { try await first.propose(.init(amount: 4, isLater: true)) }
         #expect(refusal?.code == .unsupportedByMembers)
         try await old[1].state.until { $0.total == 3 }
         await old[1].stop()
         let second = try await lab.application(LaterCounter(), 2)
-        _ = try await retrying { try await second.propose(.init(amount: 4, isLater: true)) }
-        for node in [first, second] { try await node.until { $0.total == 7 } }
-        for node in [first, second] { await node.raft.stop() }
+        _ = try await retrying {
+            try await second.propose(.init(amount: 4, isLater: true), options: .init(forwarding: .toLeader()))
+        }
+        for node in [first, second] { try await node.state.until { $0.total == 7 } }
+        for node in [first, second] { await node.stop() }
     }
 
     @Test("Every prefix of an entry is refused or decoded, and an unknown kind is refused")

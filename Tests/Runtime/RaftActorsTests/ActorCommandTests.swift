@@ -227,7 +227,7 @@ struct ActorCommandTests {
                     first.status.groupCount == 2 && second.status.leaderCount == 2
                 }
             }
-            let here = first.application.raft.groupNames
+            let here = first.raft.groupNames
             let ids = Dictionary(grouping: (1...99).map { "b\($0)" }) {
                 here.contains("actors-\(Library.groupIndex(of: "book", $0))-of-4")
             }

@@ -8,7 +8,7 @@ import Testing
 @testable import RaftCampaigns
 @testable import RaftSimulation
 
-private struct Bell: Application, Codable {
+private struct Bell: ReplicatedApplication, Codable {
     struct Command: ReplicatedCommand, Codable { var seconds: Int }
     var commandCount = 0
     var ringCount: UInt64 = 0
@@ -98,9 +98,9 @@ private final class BellLab {
         try start(id, Bell())
     }
 
-    func node(_ id: NodeID) -> ApplicationNode<Bell>? { owners[id]?.nodes.withLock { $0["a"] } }
+    func node(_ id: NodeID) -> ApplicationEngine<Bell>? { owners[id]?.nodes.withLock { $0["a"] } }
 
-    func leader() throws -> ApplicationNode<Bell> {
+    func leader() throws -> ApplicationEngine<Bell> {
         try #require(hosts.keys.compactMap(node).first { $0.status.role == .leader })
     }
 
@@ -112,7 +112,7 @@ private final class BellLab {
     }
 
     /// Sets a timer, and lets five seconds pass.
-    func set(seconds: Int) throws -> ApplicationNode<Bell> {
+    func set(seconds: Int) throws -> ApplicationEngine<Bell> {
         pass(5)
         let leader = try leader()
         leader.propose(.init(seconds: seconds), for: nil, options: .init()) { _ in }
@@ -123,7 +123,7 @@ private final class BellLab {
     var ringCounts: [UInt64] {
         let counts = Locked<[UInt64]>([])
         for node in hosts.keys.compactMap(node) {
-            node.raft.look(after: .zero) { machine, _ in
+            node.raft.readState(after: .zero) { machine, _ in
                 let count = machine.application.ringCount
                 counts.withLock { $0.append(count) }
             } failure: {
@@ -250,11 +250,11 @@ struct RestingApplicationTests {
 
 private struct BellOwner: ReplicaOwner {
     let wallClock: @Sendable () -> LeaderTime
-    let nodes = Locked<[String: ApplicationNode<Bell>]>([:])
+    let nodes = Locked<[String: ApplicationEngine<Bell>]>([:])
 
     func makeNode(_ plan: ReplicaPlan<HostedApplication<Bell>>) throws(RaftError) -> RaftNode<HostedApplication<Bell>> {
-        let node = try ApplicationNode<Bell>(
-            plan.configuration, on: plan.loop, wallClock: wallClock, logger: plan.logger, makeNode: plan.makeNode)
+        let node = try ApplicationEngine<Bell>(
+            plan.configuration, on: plan.loop, leaderTime: wallClock, logger: plan.logger, makeNode: plan.makeNode)
         nodes.withLock { $0[plan.name] = node }
         return node.raft
     }

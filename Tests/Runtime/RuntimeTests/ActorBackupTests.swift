@@ -92,7 +92,7 @@ struct ActorBackupTests {
         }
         try await host(1, backsUp: true) { host in
             let receivers = try (0..<Relay.groupCount).map {
-                let node = try host.application.group("actors-\($0)-of-\(Relay.groupCount)")
+                let node = try host.raft.group("actors-\($0)-of-\(Relay.groupCount)")
                 return try #require(node.batchReceiver as? MessageReceiver<ActorGroup<Relay>>)
             }
             let runner = host.actor(Runner.self, "0")

@@ -238,7 +238,7 @@ struct ActorHTTPTests {
                 try await eventually("the change arrives", limit: patience) { stream.text.contains("data: 2") }
 
                 _ = try lab.authority.revoke([bob.certificate], in: list)
-                second.application.raft.reload("a test")
+                second.raft.reload("a test")
                 try await eventually("both are closed", limit: patience) { stream.isClosed && idle.isClosed }
             }
         }

@@ -244,7 +244,7 @@ struct ActorHostTests {
             }
             try await host.actor(Mailer.self, "m").send(Mailer.Mail(), timeout: patience)
             try await eventually("the effect begins") { hasBegun.withLock { $0 } }
-            host.application.endEffects()
+            host.raft.applications.endEffects()
             closed.continuation.finish()
             // Long enough for the leader to give the effect up, if it would.
             try await Task.sleep(for: .milliseconds(500))
@@ -300,7 +300,7 @@ struct ActorHostTests {
         let group = town.groupIndex(of: "purse", "watched")
         let neighbour = try #require((1...99).map { "p\($0)" }.first { town.groupIndex(of: "purse", $0) == group })
         try await host(town) { host in
-            let node = try host.application.group(GroupLayout(groupCount: 2, replicaCount: 1).names[group])
+            let node = try host.raft.group(GroupLayout(groupCount: 2, replicaCount: 1).names[group])
             let question = try ActorQuestion<Town<Purse>, Coins>(Coins(), of: "watched")
             let answers = Locked<[Int?]>([])
             node.state.add(StateWait(.linearizable, timeout: nil, topic: question.topic) { _ in }) { group, _ in
@@ -355,12 +355,12 @@ struct ActorHostTests {
                 await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").send(Pay()) }
                 await expect(.refused, "groupCount is 32") { try await client.actor(Purse.self, "a").query(Coins()) }
             }
-            let wrong = host.application.client(of: "actors-\(1 - town.groupIndex(of: "purse", "a"))-of-2").actor(
+            let wrong = host.raft.client(of: "actors-\(1 - town.groupIndex(of: "purse", "a"))-of-2").actor(
                 Purse.self, "a")
             await expect(.refused, "belongs to group") { try await wrong.send(Pay(), timeout: patience) }
             await expect(.refused, "belongs to group") { try await wrong.query(Coins(), timeout: patience) }
-            for name in host.application.raft.groupNames {
-                let count = try await host.application.group(name).read { $0.actorCount }
+            for name in host.raft.groupNames {
+                let count = try await host.raft.group(name).read { $0.actorCount }
                 #expect(count == 0)
             }
         }
@@ -441,7 +441,7 @@ struct ActorHostTests {
         var options = NodeOptions<ActorGroup<City>>()
         options.clients.allowActors()
         try await withRaftNode(
-            id: 1, directory: lab.data(1), application: ActorGroup<City>(), listen: address(1), tls: lab.files(1),
+            id: 1, directory: lab.data(1), machine: ActorGroup<City>(), listen: address(1), tls: lab.files(1),
             members: [1: address(1)], options: options, logger: lab.logger
         ) { node in
             try await withClusterClient(ActorGroup<City>.self, endpoints: [address(1)], tls: ann) { client in

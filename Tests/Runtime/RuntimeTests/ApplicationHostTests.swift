@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Adds amounts, at once or by a timer, which also asks for an effect.
-private struct Till: Application, Codable {
+private struct Till: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable {
         case add(Int)
         case addLater(Int, Duration)
@@ -48,7 +48,7 @@ struct ApplicationHostTests {
 
     private func host(
         _ id: NodeID = 1, of ids: [NodeID] = [1], factor: Int = 1, configure: (inout Configuration) -> Void = { _ in },
-        _ body: @escaping @Sendable (ApplicationHost<Till>) async throws -> Void
+        _ body: @escaping @Sendable (RaftHost<Till>) async throws -> Void
     ) async throws {
         var (clients, options) = (ClientRules<Till>(), HostOptions())
         clients.allowCommands(inGroupIf: { group, _, _ in group != "private" })
@@ -57,7 +57,7 @@ struct ApplicationHostTests {
         try await withRaftHost(
             id: id, directory: lab.data(id), listen: address(id), tls: lab.files(id),
             hosts: Dictionary(uniqueKeysWithValues: ids.map { ($0, address($0)) }), options: options, clients: clients,
-            configure: configure, logger: lab.logger, application: { Till(factor: $0 == "b" ? factor : 1) }, body)
+            configure: configure, logger: lab.logger, machine: { Till(factor: $0 == "b" ? factor : 1) }, body)
     }
 
     private func files(_ role: Role) throws -> TLSFiles {
@@ -87,7 +87,7 @@ struct ApplicationHostTests {
             let (total, id) = try await node.writeWithID(.addLater(3, .zero), timeout: patience)
             #expect(total == 2)
             #expect(try await node.query(.atLeast(id.index)) { $0.total } >= 2)
-            try await node.until(within: patience) { $0.total == 5 }
+            try await node.state.until(within: patience) { $0.total == 5 }
         }
     }
 
@@ -95,7 +95,7 @@ struct ApplicationHostTests {
     func effects() async throws {
         try await host { host in
             try await host.create("a", on: [1], timeout: patience)
-            try await host.group("a").propose(.addLater(1, .zero))
+            try await host.group("a").write(.addLater(1, .zero))
         }
         try await host { host in
             let done = Locked<Set<String>>([])
@@ -105,7 +105,7 @@ struct ApplicationHostTests {
             try await eventually("the old effect", limit: patience) { done.withLock { $0 == ["a 1"] } }
             await #expect(throws: RaftError.self) { try await host.performEffects { _, _, _, _ in } }
             try await host.create("b", on: [1], timeout: patience)
-            try await host.group("b").propose(.addLater(2, .zero))
+            try await host.group("b").write(.addLater(2, .zero))
             try await eventually("the new effect", limit: patience) { done.withLock { $0 == ["a 1", "b 2"] } }
         }
     }
@@ -120,7 +120,7 @@ struct ApplicationHostTests {
                         async let last = client.group("a").until(Till.Total(), .local) { $0 == 6 }
                         var total = 0
                         for (source, target) in [(2, 2), (2, 3), (3, 1)] as [(NodeID, NodeID)] {
-                            try await first.raft.move("a", from: source, to: target, timeout: patience)
+                            try await first.move("a", from: source, to: target, timeout: patience)
                             for caller in [first.client(of: "a"), client.group("a")] {
                                 total += 1
                                 #expect(try await caller.write(.add(1), timeout: patience) == total)
@@ -168,7 +168,7 @@ struct ApplicationHostTests {
         let kept = Locked<ClusterClient<Till>?>(nil)
         try await host { host in
             for name in ["a", "private", "gone"] { try await host.create(name, on: [1], timeout: patience) }
-            try await host.raft.delete("gone", timeout: patience)
+            try await host.delete("gone", timeout: patience)
             try await client { client in
                 await expect(.notAuthorized, "in group private") { try await client.group("private").write(.add(1)) }
                 await expect(.notAuthorized, "in group private") {
@@ -209,7 +209,7 @@ struct ApplicationHostTests {
         try await host(configure: release(1)) { host in
             for name in ["a", "b"] {
                 try await host.create(name, on: [1], timeout: patience)
-                try await host.group(name).propose(.add(3))
+                try await host.group(name).write(.add(3))
             }
         }
         let error = await #expect(throws: RaftError.self) { try await host(factor: 2, configure: release(2)) { _ in } }
@@ -220,8 +220,8 @@ struct ApplicationHostTests {
             await expect(.refused, "version") { try await host.client(of: "a").write(.new, timeout: patience) }
         }
         try await host(configure: release(2)) { host in
-            try await host.group("a").raft.untilEveryMemberApplies(version: 2, within: patience)
-            #expect(try await host.group("a").propose(.new) == 3)
+            try await host.group("a").untilEveryMemberApplies(version: 2, within: patience)
+            #expect(try await host.group("a").write(.new) == 3)
         }
         let late = await #expect(throws: RaftError.self) { try await host(configure: release(1)) { _ in } }
         #expect(late?.code == .wrongDirectory)

@@ -79,7 +79,7 @@ private struct PlainEcho: StateMachine, Codable {
     func apply(_ command: Echo.Command, at id: LogID) -> [UInt8] { command.output }
 }
 
-private struct Echo: Application, Codable {
+private struct Echo: ReplicatedApplication, Codable {
     struct Command: ReplicatedCommand, Codable { var output: [UInt8] }
     static let firstVersion: UInt32 = 1
 
@@ -157,19 +157,19 @@ struct BatchTests {
     private func node(
         _ id: UInt64 = 1, of count: UInt64 = 1, limits: TransportLimits = TransportLimits(),
         commandBytes: Int = 1 << 20, raisesVersion: Bool = true,
-        _ body: @escaping @Sendable (ApplicationNode<Group>) async throws -> Void
+        _ body: @escaping @Sendable (RaftNode<Group>) async throws -> Void
     ) async throws {
         var options = NodeOptions<Group>()
         options.clients.allowActors()
         (options.audit, options.limits) = (lab.directory.file("audit-\(id)"), limits)
         try await withRaftNode(
-            id: NodeID(id), directory: lab.data(NodeID(id)), application: Group(), listen: address(id),
+            id: NodeID(id), directory: lab.data(NodeID(id)), machine: Group(), listen: address(id),
             tls: lab.files(NodeID(id)), members: InitialMembers((1...count).map { (NodeID($0), address($0)) }),
             options: options,
             configure: { ($0.maximumCommandBytes, $0.raisesClusterVersion) = (commandBytes, raisesVersion) },
             logger: lab.logger,
             { node in
-                _ = try await node.until { _ in true }
+                _ = try await node.state.until { _ in true }
                 try await body(node)
             })
     }
@@ -188,8 +188,8 @@ struct BatchTests {
         return bytes
     }
 
-    private func batch(_ commands: [[UInt8]], _ node: ApplicationNode<Group>) async throws -> ProposeBatchRequest {
-        var numbers = SessionNumbers(try await node.raft.sessions.register())
+    private func batch(_ commands: [[UInt8]], _ node: RaftNode<Group>) async throws -> ProposeBatchRequest {
+        var numbers = SessionNumbers(try await node.sessions.register())
         return ProposeBatchRequest(commands: commands.map { $0[...] }, sessions: commands.map { _ in numbers.next() })
     }
 
@@ -257,9 +257,9 @@ struct BatchTests {
             // On a busy machine the thread stands still for so long that it also counts as a hang, until the next look.
             try await eventually("only the query that has trapped is refused") {
                 (try? await ends(ask(queries, ann))) == ["done", "done", "invalidConfiguration"]
-                    && node.raft.traps?.problems.count == 2
+                    && node.traps?.problems.count == 2
             }
-            let problems = node.raft.traps?.problems ?? []
+            let problems = node.traps?.problems ?? []
             for name in [#"message mark to tally "trap", from raft://test/client/ann"#, #"query tally/marks of "c""#] {
                 #expect(problems.contains { $0.contains(name) }, "\(problems)")
             }
@@ -358,20 +358,19 @@ struct BatchTests {
             id: 1, directory: lab.data(1), machine: PlainEcho(), listen: address(1), tls: lab.files(1),
             members: [1: address(1)], logger: lab.logger
         ) { node in
-            let options = ProposalOptions(timeout: patience, forwarding: .toLeader(), waitsForLeader: true)
-            _ = try await node.propose(Echo.Command(output: []), options: options)
+            _ = try await node.write(Echo.Command(output: []), timeout: patience)
         }
         func configure(_ settings: inout Configuration) {
             (settings.applicationVersion, settings.raisesClusterVersion) = (1, false)
         }
         try await withRaftNode(
-            id: 1, directory: lab.data(1), application: Echo(), listen: address(1), tls: lab.files(1),
+            id: 1, directory: lab.data(1), machine: Echo(), listen: address(1), tls: lab.files(1),
             members: [1: address(1)], options: options, configure: configure, logger: lab.logger
         ) { node in
             try await withClusterClient(Echo.self, endpoints: [address(1)], tls: lab.files(9)) { client in
                 let output: [UInt8] = [0xFE, 0x52, 0x41, 0xFE, 1, 0, 0, 7]
                 for version: UInt32 in [0, 1] {
-                    if version == 1 { try await node.raft.membership.raiseProgramVersion(to: 1) }
+                    if version == 1 { try await node.membership.raiseProgramVersion(to: 1) }
                     let reply = try await client.write(.init(output: output), timeout: patience)
                     #expect(reply == output && node.status.applicationVersion == version)
                 }
@@ -387,11 +386,11 @@ struct BatchTests {
         settings.threads = HostThreads(processorCount: 8)
         var rules = ClientRules<Group>()
         rules.allowActors()
-        try await withApplicationHost(
-            settings, HostOptions().configuration, on: TLSPlatform(), rules, lab.logger, application: { _ in Group() },
+        try await withHost(
+            ApplicationEngine<Group>.self, settings, HostOptions().configuration, rules, lab.logger, { _ in Group() },
             { host in
                 try await host.create("a", on: [1], timeout: patience)
-                let node = try host.group("a").raft
+                let node = try host.group("a")
                 try await eventually("a leader", limit: patience) { (try? await node.barrier()) != nil }
                 let connection = try await connect()
                 func call(_ method: RaftTransport.Method, _ request: [UInt8]) async throws -> BatchResponse {
@@ -459,7 +458,7 @@ struct BatchTests {
 
     @Test("Through lost answers and elections, each message counts once and each query sees it")
     func elections() async throws {
-        let (spy, nodes) = (try Spy(lab.files(9)), Locked<[NodeID: ApplicationNode<Group>]>([:]))
+        let (spy, nodes) = (try Spy(lab.files(9)), Locked<[NodeID: RaftNode<Group>]>([:]))
         @Sendable func start(_ id: UInt64) -> Task<Void, any Error> {
             Task {
                 try await node(id, of: 3) { node in
@@ -483,7 +482,7 @@ struct BatchTests {
             try await batches()
             guard let leader = nodes.withLock({ $0.values.first { $0.status.role == .leader } }) else { continue }
             if round.isMultiple(of: 2) {
-                try? await leader.raft.leadership.transfer()
+                try? await leader.leadership.transfer()
             } else {
                 let id = leader.status.id.rawValue
                 running[Int(id) - 1].cancel()
@@ -515,13 +514,13 @@ struct BatchTests {
             async let load: Void = Self.load(until: hasEnded()) {
                 running[Int($0.utf8.last ?? 0) % 3].actor(Tally.self, $0)
             }
-            let replicas = try running.map { try $0.application.group(#require($0.application.raft.groupNames.first)) }
+            let replicas = try running.map { try $0.raft.group(#require($0.raft.groupNames.first)) }
             for _ in 1...3 {
                 let before = replicas[0].status.lastApplied
                 try await eventually("messages are applied", limit: patience) {
                     replicas[0].status.lastApplied > before.advanced(by: 300)
                 }
-                try? await replicas.first { $0.status.role == .leader }?.raft.leadership.transfer()
+                try? await replicas.first { $0.status.role == .leader }?.leadership.transfer()
             }
             isOver.withLock { $0 = true }
             try await load

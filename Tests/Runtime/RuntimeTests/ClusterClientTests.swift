@@ -6,7 +6,7 @@ import RaftStorage
 import TestSupport
 import Testing
 
-private struct Bank: Application, Codable {
+private struct Bank: ReplicatedApplication, Codable {
     struct Deposit: ReplicatedCommand, Codable {
         var account: String
         var amount = 1
@@ -39,7 +39,7 @@ private struct Mean: Query {
 }
 
 /// Has a timer that throws, and effects.
-private struct Alarms: Application, Codable {
+private struct Alarms: ReplicatedApplication, Codable {
     struct Set: ReplicatedCommand, Codable { var names: [String] }
     typealias Effect = String
     var fired: [String] = []
@@ -94,7 +94,7 @@ struct ClusterClientTests {
 
     /// Each client may use the account of its name.
     private func bank(
-        _ id: Int, of count: Int, _ body: @escaping @Sendable (ApplicationNode<Bank>) async throws -> Void
+        _ id: Int, of count: Int, _ body: @escaping @Sendable (RaftNode<Bank>) async throws -> Void
     ) async throws {
         var options = NodeOptions<Bank>()
         options.clients.allowCommands { deposit, caller in deposit.account == caller.name }
@@ -104,7 +104,7 @@ struct ClusterClientTests {
         options.audit = lab.directory.file("audit-\(id)")
         let node = NodeID(UInt64(id))
         try await withRaftNode(
-            id: node, directory: lab.data(node), application: Bank(), listen: addresses[id - 1], tls: lab.files(node),
+            id: node, directory: lab.data(node), machine: Bank(), listen: addresses[id - 1], tls: lab.files(node),
             members: InitialMembers((0..<count).map { (NodeID(UInt64($0 + 1)), addresses[$0]) }), options: options,
             configure: RuntimeLab.quick, logger: lab.logger, body)
     }
@@ -119,7 +119,7 @@ struct ClusterClientTests {
             let (ann, reader) = (try client(Bank.self, "ann"), try client(Bank.self, "ann", .clientRead))
             #expect(
                 try await ann.write(.init(account: "ann", note: Data(count: 100_000))) == "raft://test/client/ann 1")
-            #expect(try await node.propose(.init(account: "bob")) == "nobody 1")
+            #expect(try await node.write(.init(account: "bob")) == "nobody 1")
             #expect(try await reader.query(Bank.Balance(account: "ann")) == 1)
             #expect(await code { try await ann.write(.init(account: "bob")) } == .notAuthorized)
             #expect(await code { try await ann.query(Bank.Balance(account: "bob")) } == .notAuthorized)
@@ -142,11 +142,13 @@ struct ClusterClientTests {
     func foreignSession() async throws {
         try await bank(1, of: 1) { node in
             try await node.untilLeader()
-            var numbers = SessionNumbers(try await node.raft.sessions.register())
+            var numbers = SessionNumbers(try await node.sessions.register())
             let options = ProposalOptions(session: numbers.next())
             func send(as caller: String) async -> Result<String, RaftError> {
                 await withCheckedContinuation { task in
-                    node.propose(.init(account: caller), for: caller, options: options) { task.resume(returning: $0) }
+                    node.applicationEngine.propose(.init(account: caller), for: caller, options: options) {
+                        task.resume(returning: $0)
+                    }
                 }
             }
             for _ in 1...2 { #expect(try await send(as: "ann").get() == "ann 1") }
@@ -297,11 +299,11 @@ struct ClusterClientTests {
     func repairs() async throws {
         var options = NodeOptions<Alarms>()
         options.audit = lab.directory.file("audit")
-        func run(skipping ids: Set<LogID>, _ body: @escaping @Sendable (ApplicationNode<Alarms>) async throws -> Void)
+        func run(skipping ids: Set<LogID>, _ body: @escaping @Sendable (RaftNode<Alarms>) async throws -> Void)
             async throws
         {
             try await withRaftNode(
-                id: 1, directory: lab.data(1), application: Alarms(), listen: addresses[0], tls: lab.files(1),
+                id: 1, directory: lab.data(1), machine: Alarms(), listen: addresses[0], tls: lab.files(1),
                 members: [1: addresses[0]], options: options,
                 configure: { ($0.skippedEntries, $0.raisesClusterVersion) = (ids, false) }, logger: lab.logger, body)
         }
@@ -330,7 +332,7 @@ struct ClusterClientTests {
                 try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout)
                 #expect(await code { try await admin.repair(.init(.dropTimer, id: bad), timeout: timeout) } == .refused)
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
-                try await node.until { $0.fired == ["first", "last"] }
+                try await node.state.until { $0.fired == ["first", "last"] }
                 try await eventually("one effect is done, and the other fails") {
                     guard let found = try await status() else { return false }
                     return found.effectCount == 1 && found.problems.last?.contains("no route") == true
@@ -389,7 +391,7 @@ struct ClusterClientTests {
         }
     }
 
-    @Test("A node without rules tells a client so, and an application is not started as a plain machine")
+    @Test("A node without rules tells a client so")
     func mistakes() async throws {
         try await lab.run(listen: addresses[0], members: [1: addresses[0]]) { _ in
             let client = try client(Counter.self, "app")
@@ -397,7 +399,5 @@ struct ClusterClientTests {
             #expect(error?.message.contains("options.clients") == true)
             await client.close()
         }
-        let error = await #expect(throws: RaftError.self) { try await lab.run(with: Bank()) { _ in } }
-        #expect(error?.message.contains("application:") == true)
     }
 }

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// Goes wrong on one member.
-private struct Tickets: Application, Codable {
+private struct Tickets: ReplicatedApplication, Codable {
     struct Buy: ReplicatedCommand, Codable { var goesWrong = false }
     private enum CodingKeys: CodingKey { case sold }
     var sold: Set<UUID> = []
@@ -38,10 +38,10 @@ struct DivergenceTests {
         try lab.authority.issue(Principal(cluster: "test", role: .client, name: "ann"))
             .write(certificate: lab.files(9).certificate, key: lab.files(9).key)
         try await withThrowingTaskGroup { group in
-            var nodes: [ApplicationNode<Tickets>] = []
+            var nodes: [RaftNode<Tickets>] = []
             for id in members.keys.sorted() {
-                let service = try await ApplicationService(
-                    id: id, directory: lab.data(id), application: Tickets(isFaulty: id == 3), listen: members[id]!,
+                let service = try await RaftNodeService(
+                    id: id, directory: lab.data(id), machine: Tickets(isFaulty: id == 3), listen: members[id]!,
                     tls: lab.files(id), members: members, options: options, logger: lab.logger)
                 nodes.append(service.node)
                 group.addTask { try await service.run() }

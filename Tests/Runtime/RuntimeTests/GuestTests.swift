@@ -1,6 +1,6 @@
 import Foundation
-import RaftPlatform
 import RaftActors
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -43,7 +43,7 @@ struct GuestTests {
             tls: TLSFiles(certificate: "1.pem", key: "1.key", ca: "ca.pem"), members: [1: "127.0.0.1:0"],
             options: options
         ) { node in
-            _ = try await node.propose(.init(amount: 1), options: .init(forwarding: .toLeader(), waitsForLeader: true))
+            try await node.write(.init(amount: 1), timeout: .seconds(600))
             try await body(node)
         }
         withExtendedLifetime(directory) {}

@@ -70,7 +70,7 @@ struct MessageBatchTests {
         #expect((1...5).map { _ in sizes(queue.ended()) } == [[[bytes + 1]], [[bytes - 1], [1]], [[1]], [many], nil])
     }
 
-    private typealias Node = ApplicationNode<ActorGroup<Inboxes>>
+    private typealias Node = ApplicationEngine<ActorGroup<Inboxes>>
 
     private static let patience = Duration.seconds(200)
 
@@ -84,10 +84,10 @@ struct MessageBatchTests {
         var options = NodeOptions<ActorGroup<Inboxes>>()
         options.clients.allowActors()
         try await withRaftNode(
-            id: 1, directory: lab.data(1), application: ActorGroup<Inboxes>(), listen: address, tls: lab.files(1),
+            id: 1, directory: lab.data(1), machine: ActorGroup<Inboxes>(), listen: address, tls: lab.files(1),
             members: [1: address], options: options, logger: lab.logger
         ) { node in
-            try await eventually("a leader", limit: Self.patience) { (try? await node.raft.barrier()) != nil }
+            try await eventually("a leader", limit: Self.patience) { (try? await node.barrier()) != nil }
             try await eventually("the version of actors", limit: Self.patience) {
                 node.status.clusterVersion == .newest
             }
@@ -95,7 +95,7 @@ struct MessageBatchTests {
             settings.timeout = Self.patience
             try await withClusterClient(
                 ActorGroup<Inboxes>.self, endpoints: [address], tls: lab.files(9), options: settings
-            ) { try await body(node, $0.actor(Inbox.self, "a")) }
+            ) { try await body(node.applicationEngine, $0.actor(Inbox.self, "a")) }
         }
     }
 
@@ -149,10 +149,10 @@ struct MessageBatchTests {
             }
             try await eventually("a acknowledgement through a follower", limit: Self.patience) {
                 let followers = hosts.withLock { $0.values }.filter {
-                    (try? $0.application.group("actors-0-of-1"))?.status.role == .follower
+                    (try? $0.raft.group("actors-0-of-1"))?.status.role == .follower
                 }
                 guard followers.count == 2 else { return false }
-                let router = followers[0].application.client(of: "actors-0-of-1").router
+                let router = followers[0].raft.client(of: "actors-0-of-1").router
                 func call(forwards: Bool) async -> BatchResponse? {
                     let request = DeliverRequest(batches: [batch], forwards: forwards).encoded()
                     return try? await router.ask(
@@ -215,7 +215,9 @@ struct MessageBatchTests {
         }
     }
 
-    private func error(ofForwarding command: ActorGroup<Inboxes>.Command, to node: ApplicationNode<ActorGroup<Inboxes>>)
+    private func error(
+        ofForwarding command: ActorGroup<Inboxes>.Command, to node: ApplicationEngine<ActorGroup<Inboxes>>
+    )
         -> RaftError?
     {
         var payload: [UInt8] = []
@@ -242,7 +244,7 @@ struct MessageBatchTests {
             let refusal = await #expect(throws: RaftClientError.self) { try await inbox.send(Note(isSlow: false)) }
             #expect(refusal?.reason == .held)
             #expect(error(ofForwarding: command, to: node)?.isHeld == true)
-            try await node.send(Note(isSlow: false), to: "b")
+            try await node.makeProgramNode().send(Note(isSlow: false), to: "b")
 
             try await drop("undelivered", at: node)
             try await eventually("room", limit: Self.patience) { node.admissionRefusal(of: command) == nil }

@@ -22,7 +22,7 @@ private enum WithTip: TillRelease { static let tip: Int? = 20 }
 private enum FixedBonus: TillRelease { static let bonus: (@Sendable () -> Int)? = { 100 } }
 private enum RandomBonus: TillRelease { static let bonus: (@Sendable () -> Int)? = { .random(in: 0..<1 << 60) } }
 
-private struct Till<Release: TillRelease>: Application, Codable {
+private struct Till<Release: TillRelease>: ReplicatedApplication, Codable {
     static var migrations: [StateMigration<Self>] {
         guard let bonus = Release.bonus else { return [] }
         return [StateMigration(to: 2) { $0.total += bonus() }]
@@ -55,12 +55,12 @@ struct RehearsalTests {
             $0.maximumKeptEntries = version == 1 ? 0 : 1000
         }
         return try await withRaftNode(
-            id: 1, directory: lab.data(1), application: Till<Release>(), listen: "127.0.0.1:0", tls: lab.files(1),
+            id: 1, directory: lab.data(1), machine: Till<Release>(), listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"], configure: configure, logger: lab.logger
         ) { node in
-            try await node.until { _ in true }
-            try await node.raft.until { $0.role == .leader && $0.applicationVersion >= 1 }
-            if traps { _ = node.raft.traps?.record(TrapSubject(.query, key: "q", text: "a query"), at: nil) }
+            try await node.state.until { _ in true }
+            try await node.until { $0.role == .leader && $0.applicationVersion >= 1 }
+            if traps { _ = node.traps?.record(TrapSubject(.query, key: "q", text: "a query"), at: nil) }
             return try await node.propose(.init(amount: 10))
         }
     }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Stops of an embedded node", .live, .timeLimit(.minutes(20)))
 struct RemedyTests {
-    private struct Mailer: Application, Codable {
+    private struct Mailer: ReplicatedApplication, Codable {
         typealias Effect = Int
         mutating func apply(_ command: Counter.Add, in context: inout Context) -> Bool {
             context.request(command.amount)
@@ -48,8 +48,8 @@ struct RemedyTests {
     @Test("A service group runs effects, and shuts down during one", arguments: [true, false])
     func service(hasOwnWorker: Bool) async throws {
         let lab = try RuntimeLab()
-        let raft = try await ApplicationService(
-            id: 1, directory: lab.data(1), application: Mailer(), listen: "127.0.0.1:0", tls: lab.files(1),
+        let raft = try await RaftNodeService(
+            id: 1, directory: lab.data(1), machine: Mailer(), listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"], logger: lab.logger)
         let begun = Locked<Int?>(nil)
         let perform = { @Sendable (effect: Int, _: EffectID, _: EffectAttempt) in
@@ -72,11 +72,27 @@ struct RemedyTests {
         #expect(raft.node.status.role == .stopped && raft.node.status.stopReason == nil)
     }
 
+    @Test("A service group also ends the leader's task of a plain machine")
+    func plainService() async throws {
+        let lab = try RuntimeLab()
+        let raft = try await RaftNodeService(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], logger: lab.logger)
+        let hasLed = Locked(false)
+        let worker = Worker { try await raft.node.whileLeader { _ in hasLed.withLock { $0 = true } } }
+        let group = ServiceGroup(services: [raft, worker], logger: lab.logger)
+        async let running: Void = group.run()
+        try await eventually("the task runs") { hasLed.withLock { $0 } }
+        await group.triggerGracefulShutdown()
+        try await running
+        #expect(raft.node.status.role == .stopped)
+    }
+
     @Test("A service group shuts down although an effect ignores its cancellation")
     func stuckEffect() async throws {
         let lab = try RuntimeLab()
-        let raft = try await ApplicationService(
-            id: 1, directory: lab.data(1), application: Mailer(), listen: "127.0.0.1:0", tls: lab.files(1),
+        let raft = try await RaftNodeService(
+            id: 1, directory: lab.data(1), machine: Mailer(), listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"], logger: lab.logger)
         let stuck = Locked<[CheckedContinuation<Void, Never>]>([])
         raft.onEffect { _, _, _ in await withCheckedContinuation { attempt in stuck.withLock { $0.append(attempt) } } }

@@ -3,8 +3,8 @@ import RaftStorage
 import TestSupport
 import Testing
 
-@testable import RaftNodes
 @testable import RaftActors
+@testable import RaftNodes
 
 private struct Doubling: StateMachine, Codable {
     var total = 0
@@ -46,7 +46,7 @@ private struct Origin: StateMachine {
     }
 }
 
-private struct Announcing: Application, Codable {
+private struct Announcing: ReplicatedApplication, Codable {
     typealias Effect = Int
     mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
         context.request(command.amount)
@@ -194,10 +194,10 @@ struct ReplayTests {
     @Test("A replay of a directory lists the effects that would run")
     func effects() async throws {
         try await withRaftNode(
-            id: 1, directory: lab.data(1), application: Announcing(), listen: "127.0.0.1:0", tls: lab.files(1),
+            id: 1, directory: lab.data(1), machine: Announcing(), listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger
         ) { node in
-            try await node.until { _ in true }
+            try await node.state.until { _ in true }
             try await node.propose(.init(amount: 7))
         }
         #expect(try replayRaftDirectory(lab.data(1)) { Announcing() }.pendingEffects.map(\.effect) == [7])

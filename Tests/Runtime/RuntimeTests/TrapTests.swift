@@ -13,7 +13,7 @@ struct TrapTests {
         }
     }
 
-    private struct Shares: Application, Codable {
+    private struct Shares: ReplicatedApplication, Codable {
         static let divisor = Locked(0)
         static let migrations = [
             StateMigration<Self>(to: 2) { if $0.total > 0 { $0.total /= divisor.withLock { $0 } } }
@@ -25,7 +25,7 @@ struct TrapTests {
         }
     }
 
-    private struct Notifier: Application, Codable {
+    private struct Notifier: ReplicatedApplication, Codable {
         typealias Effect = Int
         var hasRequested = false
         mutating func apply(_ command: Counter.Add, in context: inout Context) -> Int {
@@ -34,7 +34,7 @@ struct TrapTests {
         }
     }
 
-    private struct Till: Application, Codable {
+    private struct Till: ReplicatedApplication, Codable {
         typealias Effect = Int
         var outcome: String?
 
@@ -80,10 +80,10 @@ struct TrapTests {
                 configuration.raisesClusterVersion = !holdsVersion
             }
             return try await withRaftNode(
-                id: 1, directory: directory, application: Shares(), listen: "127.0.0.1:0", tls: files,
+                id: 1, directory: directory, machine: Shares(), listen: "127.0.0.1:0", tls: files,
                 members: [1: "127.0.0.1:9"], configure: configure, logger: logger
             ) { node in
-                _ = try await node.raft.until(within: .seconds(600)) {
+                _ = try await node.until(within: .seconds(600)) {
                     $0.role == .leader && (holdsVersion || $0.applicationVersion >= version)
                 }
                 return try await node.propose(.init(amount: amount))
@@ -107,7 +107,7 @@ struct TrapTests {
         let (lab, directory) = (try RuntimeLab(), directory("excused"))
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await withRaftNode(
-            id: 1, directory: directory, application: Till(), listen: "127.0.0.1:0", tls: lab.files(1),
+            id: 1, directory: directory, machine: Till(), listen: "127.0.0.1:0", tls: lab.files(1),
             members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger
         ) { node in
             try await node.untilLeader()
@@ -116,7 +116,7 @@ struct TrapTests {
                 try await node.propose(.init(amount: 0))
             }
             try await node.propose(.init(amount: 5))
-            try await node.until { $0.outcome != nil }
+            try await node.state.until { $0.outcome != nil }
             #expect(try await node.read { $0.outcome } == "paid")
         }
     }
@@ -126,9 +126,9 @@ struct TrapTests {
         let (lab, directory) = (try RuntimeLab(), directory("callback"))
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let (files, logger) = (lab.files(1), lab.logger)
-        @Sendable func run(_ body: @escaping @Sendable (ApplicationNode<Notifier>) async throws -> Void) async throws {
+        @Sendable func run(_ body: @escaping @Sendable (RaftNode<Notifier>) async throws -> Void) async throws {
             try await withRaftNode(
-                id: 1, directory: directory, application: Notifier(), listen: "127.0.0.1:0", tls: files,
+                id: 1, directory: directory, machine: Notifier(), listen: "127.0.0.1:0", tls: files,
                 members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: logger, body)
         }
         for _ in 1...2 {
@@ -146,7 +146,7 @@ struct TrapTests {
         }
         try await run { node in
             try await node.untilLeader()
-            #expect(node.raft.traps?.holds.map(\.subject.activity) == [.effect])
+            #expect(node.traps?.holds.map(\.subject.activity) == [.effect])
         }
     }
 

@@ -104,7 +104,7 @@ extension ReplicatedOutput where Self: Codable {
     }
 }
 
-/// Numbers that are an output keep the form that they have without this module.
+/// Numbers that are an output keep their fixed width, although they are `Codable`.
 extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
     public func encode(into bytes: inout [UInt8]) {
         withUnsafeBytes(of: littleEndian) { bytes.append(contentsOf: $0) }

@@ -14,41 +14,21 @@ public struct ProposalOptions: Sendable {
     public var term: Term?
     /// Which command of a session it is, so that it is applied once however often it is proposed; nil for none. See
     /// ``SessionNumbers``. If the outcome is unknown, propose the same command with the same request again, here or on the
-    /// next leader: every attempt returns the output of the one that was applied. Needs a ``ReplicatedOutput``.
+    /// next leader: every attempt returns the output of the one that was applied.
     public var session: SessionRequest?
-    /// What becomes of the command at a node that does not lead. Forwarding needs a ``ReplicatedOutput``.
-    ///
-    /// Unless it is set, a ``RaftNode`` does not forward, and the node of an application does.
-    public var forwarding: Forwarding { didSet { isForwardingChosen = true } }
-    package private(set) var isForwardingChosen = true
-    /// With forwarding: whether the call waits for a leader, within its timeout, instead of failing with
-    /// ``RaftError/Code/notLeader``. Only attempts that have had no effect are repeated. At most
-    /// ``Configuration/maximumForwardedCalls`` wait; further ones fail with ``RaftError/Code/overloaded``.
-    public var waitsForLeader = false
+    /// What becomes of the command at a node that does not lead.
+    public var forwarding: Forwarding
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.
     public var trace: TraceContext?
 
-    public init(timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil) {
-        self.init(timeout: timeout, term: term, session: session, forwarding: .never)
-        isForwardingChosen = false
-    }
-
     public init(
-        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil, forwarding: Forwarding
+        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil, forwarding: Forwarding = .never
     ) {
         self.timeout = timeout
         self.term = term
         self.session = session
         self.forwarding = forwarding
-    }
-
-    /// The same with ``waitsForLeader``.
-    @_disfavoredOverload
-    public init(timeout: Duration? = nil, session: SessionRequest? = nil, forwarding: Forwarding, waitsForLeader: Bool)
-    {
-        self.init(timeout: timeout, session: session, forwarding: forwarding)
-        self.waitsForLeader = waitsForLeader
     }
 }
 
@@ -56,7 +36,7 @@ extension ProposalOptions {
     var isForwarded: Bool { if case .toLeader = forwarding { true } else { false } }
 
     /// Whether the output may have to be encoded.
-    var needsReplicatedOutput: Bool { session != nil || isForwarded }
+    var encodesOutput: Bool { session != nil || isForwarded }
 
     var entryKind: EntryKind { session == nil ? .command : .sessionCommand }
 }

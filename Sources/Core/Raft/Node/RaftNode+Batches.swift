@@ -13,6 +13,7 @@ extension RaftNode {
         encode: @escaping @Sendable (Machine.Output) -> Result<[UInt8], RaftError>,
         completion: @escaping @Sendable ([EncodedReply]) -> Void
     ) {
+        assert(engine == nil, "encoded commands go to the engine, or to the node underneath")
         guard !commands.isEmpty else { return completion([]) }
         let batch = batchCallType.init(
             count: commands.count, takesStored: commands[0].takesStoredReply, encode: encode, completion: completion)

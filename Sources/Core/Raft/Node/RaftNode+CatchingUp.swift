@@ -12,6 +12,6 @@ extension RaftNode {
             return status.last.index
         }
         guard settings.environment.knowsAllWaiters, let awaited else { return body() }
-        look(.atLeast(awaited), timeout: Self.maximumCatchUpTime, { _ in body() }, failure: { _ in body() })
+        readState(.atLeast(awaited), timeout: Self.maximumCatchUpTime, { _ in body() }, failure: { _ in body() })
     }
 }

@@ -14,32 +14,25 @@ extension RaftNode {
     ///   - For a timeout, ``RaftError/Code/deadlineExceeded``. For a term, ``RaftError/Code/leaderChanged``. For forwarding,
     ///     ``RaftError/Code/notAuthorized``. For a session, ``RaftError/Code/sessionExpired`` and
     ///     ``RaftError/Code/replyDropped``: this attempt was not applied, but an earlier one may have been.
-    ///   - ``RaftError/Code/invalidConfiguration`` for a session or forwarding without a ``ReplicatedOutput``.
+    ///   - ``RaftError/Code/invalidConfiguration`` for a session or forwarding, if the output cannot be encoded.
+    @discardableResult
     public func propose(
-        _ command: Machine.Command, options: ProposalOptions
+        _ command: Machine.Command, options: ProposalOptions = ProposalOptions()
     ) async throws(RaftError) -> Machine.Output {
-        try await output(of: command, options)
-    }
-
-    /// ``propose(_:options:)`` without options.
-    public func propose(_ command: Machine.Command) async throws(RaftError) -> Machine.Output {
-        try await output(of: command, ProposalOptions())
+        if let engine { return try await engine.propose(command, options: options) }
+        return try await output(of: command, options)
     }
 
     /// Like ``propose(_:options:)``, without a task. `completion` is called once: with an output of this leader on the state
     /// machine's loop, otherwise on any thread.
-    public func propose(
-        _ command: Machine.Command, options: ProposalOptions,
+    package func propose(
+        _ command: Machine.Command, options: ProposalOptions = ProposalOptions(),
         completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
-        post(command, options, completion)
-    }
-
-    /// ``propose(_:options:completion:)`` without options.
-    public func propose(
-        _ command: Machine.Command, completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        post(command, ProposalOptions(), completion)
+        if let engine { return engine.propose(command, for: nil, options: options, completion: completion) }
+        let call = pendingCallType.init(completion)
+        call.count(in: writeCounter)
+        post(command, options, call)
     }
 
     /// Proposes several commands in this order, and returns their results in the same order.
@@ -65,7 +58,7 @@ extension RaftNode {
         return results
     }
 
-    /// Like ``propose(_:)``, for a command that cannot be part of a group. Its pending call resumes the task directly.
+    /// Like ``propose(_:options:)``, for a command that cannot be part of a group. Its pending call resumes the task directly.
     func ownOutput(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         let call = pendingCallType.init()
         do {
@@ -83,15 +76,6 @@ extension RaftNode {
         }
     }
 
-    func post(
-        _ command: Machine.Command, _ options: ProposalOptions,
-        _ completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
-    ) {
-        let call = pendingCallType.init(completion)
-        call.count(in: writeCounter)
-        post(command, options, call)
-    }
-
     /// Like ``propose(_:options:completion:)``, for a command that is not one of the program's own calls: see ``CallCounter``.
     package func proposeUncounted(
         _ command: Machine.Command, options: ProposalOptions,
@@ -103,7 +87,6 @@ extension RaftNode {
     private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
         let payload: [UInt8]
         do { payload = try encode(command, options) } catch { return call.fail(error) }
-        if options.waitsForLeader, options.isForwarded { return postUntilAccepted(payload, options, call) }
         post(payload: payload, options, call)
     }
 
@@ -126,6 +109,7 @@ extension RaftNode {
 
     @inline(__always)
     private func post(payload: [UInt8], _ options: ProposalOptions, _ call: PendingCall) {
+        assert(engine == nil, "encoded commands go to the engine, or to the node underneath")
         let start = options.session == nil ? 0 : SessionRequest.headerSize
         if let refusal = traps?.refusal(of: payload.dropFirst(start), for: Machine.self) {
             return call.fail(refusal)
@@ -140,17 +124,9 @@ extension RaftNode {
 
     @inline(never)
     func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
-        guard let replicatedOutputType else { return nil }
+        guard let outputCodec else { return nil }
         return options.forwarding.forward(
-            call, of: replicatedOutputType, deadline: options.timeout.map { loop.now + $0.bounded })
-    }
-
-    @inline(never)
-    private static var needsReplicatedOutput: RaftError {
-        RaftError(
-            .invalidConfiguration,
-            "propose needs a ReplicatedOutput for sessions and forwarding, and \(Machine.Output.self) is none; call write(_:), which takes Void and Codable outputs too"
-        )
+            call, decodedBy: outputCodec, deadline: options.timeout.map { loop.now + $0.bounded })
     }
 
     func setDeadline(_ call: PendingCall, _ options: ProposalOptions) {
@@ -181,7 +157,7 @@ extension RaftNode {
 
     @inline(__always)
     func check(_ options: ProposalOptions, requiredVersion: UInt32) throws(RaftError) {
-        if options.needsReplicatedOutput, replicatedOutputType == nil { throw Self.needsReplicatedOutput }
+        if options.encodesOutput, outputCodec == nil { throw OutputCodec<Machine.Output>.missing }
         try check(timeout: options.timeout, requiredVersion: requiredVersion)
     }
 

@@ -4,22 +4,29 @@ extension RaftNode {
     /// Reads the state machine, and the index of the last entry that it has applied.
     package typealias IndexedRead = @Sendable (borrowing Machine, LogIndex) -> Void
 
-    /// Like ``look(_:timeout:forClient:_:failure:)``, with the index. Returns a function that cancels the read.
+    /// Like ``readState(_:timeout:forClient:_:failure:)``, with the index. Returns a function that cancels the read.
     @discardableResult
-    package func lookWithIndex(
+    package func readStateWithIndex(
         _ consistency: ReadConsistency, timeout: Duration?, forClient: Bool = false, _ body: @escaping IndexedRead,
         failure: @escaping @Sendable (RaftError) -> Void
     ) -> @Sendable () -> Void {
-        let call = PendingIndexedRead<Machine>(body, failure)
+        let call = makeIndexedRead(body, failure: failure)
         post(call, consistency, timeout, forClient: forClient)
         return { if !call.isSettled { call.fail(RaftError(.cancelled, "the caller no longer waits")) } }
     }
 
     /// Reads the state machine as soon as it has applied an entry after `index`. The node's own loop has no work with it.
-    package func look(
+    package func readState(
         after index: LogIndex, _ body: @escaping IndexedRead, failure: @escaping @Sendable (RaftError) -> Void
     ) {
-        applier.serve([PendingIndexedRead(body, failure)], at: index.next)
+        applier.serve([makeIndexedRead(body, failure: failure)], at: index.next)
+    }
+
+    /// Returns a read of the type that the applier serves.
+    func makeIndexedRead(_ body: @escaping IndexedRead, failure: @escaping @Sendable (RaftError) -> Void) -> PendingCall
+    {
+        if let engine { return engine.makeIndexedRead(body, failure: failure) }
+        return PendingIndexedRead<Machine>(body, failure)
     }
 
     /// Calls `expired` after `timeout`. Unlike a timer of the loop, it is released when the returned function is called.
@@ -55,11 +62,6 @@ extension RaftNode {
 
     /// Calls `body` once the node has stopped.
     package func onEnd(_ body: @escaping @Sendable () -> Void) { supervisor.lifecycle.endWaiters.add(body) }
-
-    /// Like ``Sessions/list(completion:)``, for any type of output.
-    package func listSessions(_ completion: @escaping @Sendable ([SessionSummary]) -> Void) {
-        applier.readSessions { completion($0.summaries) }
-    }
 }
 
 private final class PendingIndexedRead<Machine: StateMachine>: PendingStateRead<Machine>, @unchecked Sendable {

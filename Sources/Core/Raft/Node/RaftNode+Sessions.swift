@@ -1,10 +1,10 @@
-extension RaftNode where Machine.Output: ReplicatedOutput {
+extension RaftNode {
     /// The client sessions of the cluster.
-    public var sessions: Sessions { Sessions(node: self) }
+    package var sessions: Sessions { Sessions(node: self) }
 
     /// Registers, keeps alive, closes and lists client sessions. Every method except ``list(completion:)`` needs the
     /// leader and writes an entry to the log.
-    public struct Sessions: Sendable {
+    package struct Sessions: Sendable {
         let node: RaftNode
 
         /// Registers a session. If the outcome is unknown, a session may exist that nobody uses; it expires.
@@ -13,17 +13,17 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
         ///   - forwarding: Whether a node that does not lead forwards the registration to the leader.
         ///   - timeout: How long to wait for the session; nil waits without limit.
         /// - Throws: The same errors as ``RaftNode/propose(_:options:)``.
-        public func register(
+        package func register(
             forwarding: Forwarding = .never, within timeout: Duration? = nil
         ) async throws(RaftError) -> SessionID {
-            try await perform(.register(limits), forwarding, timeout)
+            try await perform(.register(SessionLimits(node.settings)), forwarding, timeout)
         }
 
         /// Keeps a session from expiring, and acknowledges every reply below `lowestUnanswered`. Every command of the
         /// session does both as well.
         ///
         /// - Throws: ``RaftError/Code/sessionExpired``, or the same errors as ``register(forwarding:within:)``.
-        public func keepAlive(
+        package func keepAlive(
             _ session: SessionID, lowestUnanswered: UInt64, forwarding: Forwarding = .never,
             within timeout: Duration? = nil
         ) async throws(RaftError) {
@@ -31,20 +31,21 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
         }
 
         /// Closes a session. Closing a session that has already ended is harmless.
-        public func close(
+        package func close(
             _ session: SessionID, forwarding: Forwarding = .never, within timeout: Duration? = nil
         ) async throws(RaftError) { _ = try await perform(.close(session), forwarding, timeout) }
 
-        /// Like ``register(forwarding:within:)``, with a completion handler.
-        public func register(
-            forwarding: Forwarding = .never, within timeout: Duration? = nil,
+        /// Like ``register(forwarding:within:)``, with a completion handler. With an owner, the caller must know that every
+        /// member can read one.
+        package func register(
+            for owner: SessionOwner? = nil, forwarding: Forwarding = .never, within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
         ) {
-            _ = node.post(.register(limits), forwarding, timeout, completion)
+            _ = node.post(.register(SessionLimits(node.settings, owner: owner)), forwarding, timeout, completion)
         }
 
         /// Like ``keepAlive(_:lowestUnanswered:forwarding:within:)``, with a completion handler.
-        public func keepAlive(
+        package func keepAlive(
             _ session: SessionID, lowestUnanswered: UInt64, forwarding: Forwarding = .never,
             within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
@@ -53,7 +54,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
         }
 
         /// Like ``close(_:forwarding:within:)``, with a completion handler.
-        public func close(
+        package func close(
             _ session: SessionID, forwarding: Forwarding = .never, within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
         ) {
@@ -61,14 +62,12 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
         }
 
         /// Lists the sessions that this node knows, ordered by id. The node may lag behind the leader.
-        public func list(completion: @escaping @Sendable ([SessionSummary]) -> Void) {
+        package func list(completion: @escaping @Sendable ([SessionSummary]) -> Void) {
             node.applier.readSessions { completion($0.summaries) }
         }
 
         /// The owners of the sessions that this node has applied. A session never changes its owner.
         package var owners: [SessionID: String] { node.applier.sessionOwners }
-
-        private var limits: SessionLimits { SessionLimits(node.settings) }
 
         private func perform(
             _ order: SessionOperation, _ forwarding: Forwarding, _ timeout: Duration?
@@ -79,31 +78,7 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
     }
 }
 
-// For services that are generic over the state machine, and learn only at run time whether its outputs can be stored.
 extension RaftNode {
-    /// Registers a session. With an owner, the caller must know that every member can read one.
-    package func registerSession(
-        for owner: SessionOwner?, _ options: ProposalOptions,
-        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
-    ) {
-        _ = post(.register(SessionLimits(settings, owner: owner)), options.forwarding, options.timeout, completion)
-    }
-
-    package func keepSession(
-        _ session: SessionID, lowestUnanswered: UInt64, _ options: ProposalOptions,
-        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
-    ) {
-        _ = post(
-            .keepAlive(session, lowestUnanswered: lowestUnanswered), options.forwarding, options.timeout, completion)
-    }
-
-    package func closeSession(
-        _ session: SessionID, _ options: ProposalOptions,
-        completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
-    ) {
-        _ = post(.close(session), options.forwarding, options.timeout, completion)
-    }
-
     package var sessionCounts: SessionCounts { applier.sessionCounts }
 
     /// Tells of each request whether it repeats a command that this node has applied. Such a command changes nothing.

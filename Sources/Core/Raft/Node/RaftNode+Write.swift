@@ -1,4 +1,4 @@
-// The write and the read that the manual teaches. RaftCodable adds the forms of `write` for `Codable` outputs.
+// The write and the read that the manual teaches.
 
 extension RaftNode {
     /// How long `write` and `query` keep trying unless their caller says otherwise: 30 s.
@@ -37,6 +37,15 @@ extension RaftNode {
         return try result.get()
     }
 
+    /// Returns the answer to a ``Query``, as a client would get it. The rules for clients do not apply.
+    ///
+    /// - Throws: The error that the query throws, or those of the other `query`.
+    public func query<Asked: Query>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, timeout: Duration = RaftNode.defaultTimeout
+    ) async throws -> Asked.Answer where Asked.Machine == Machine {
+        try await self.query(consistency, timeout: timeout) { try query.answer(from: $0) }
+    }
+
     /// `query` without a task. `completion` is called once, on any thread.
     package func query<Value: Sendable>(
         _ consistency: ReadConsistency = .linearizable, timeout: Duration = RaftNode.defaultTimeout,
@@ -66,13 +75,13 @@ extension RaftNode {
     }
 }
 
-extension RaftNode where Machine.Output: ReplicatedOutput {
+extension RaftNode {
     /// Applies a command once on every member, and returns its output. Call it at any member, from any number of tasks.
     ///
     /// The call waits for a leader and repeats by itself in a session of this node, so a restart of another member, a
     /// handover or an election only delays it. Writes that the node has no room for wait for their turn.
     ///
-    /// The output may also be `Void` or, with RaftCodable, any `Codable` value or a `Result` of such values.
+    /// The output may be `Void`, any `Codable` value, a `Result` of such values, or a ``ReplicatedOutput``.
     ///
     /// - Parameters:
     ///   - command: What every member applies.
@@ -83,13 +92,21 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
     ///     ``RaftError/Code/notLeader`` at a node that was removed.
     ///   - ``RaftError/Code/tooLarge``, ``RaftError/Code/corrupt``, ``RaftError/Code/unsupportedByMembers``,
     ///     ``RaftError/Code/outOfSpace``: the command was refused.
+    ///   - ``RaftError/Code/invalidConfiguration``: the output has another type than those above.
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/replyDropped``, ``RaftError/Code/sessionExpired``: a reply
     ///     was lost, and no session has it. `docs/reference/cluster.md` says when that can happen.
     @discardableResult
     public func write(
         _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> Machine.Output {
-        try await written(command, timeout)
+        try await write(command, timeout: timeout, entry: nil)
+    }
+
+    /// `write` for an `apply` that returns a `Result`. The compiler warns if the caller ignores it.
+    public func write<Success, Failure>(
+        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+    ) async throws(RaftError) -> Machine.Output where Machine.Output == Result<Success, Failure> {
+        try await write(command, timeout: timeout, entry: nil)
     }
 
     /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
@@ -98,42 +115,8 @@ extension RaftNode where Machine.Output: ReplicatedOutput {
     public func writeWithID(
         _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {
-        try await writtenWithID(command, timeout)
-    }
-}
-
-extension RaftNode where Machine.Output == Void {
-    /// `write` for a state machine whose `apply` returns nothing.
-    public func write(_ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout) async throws(RaftError) {
-        try await written(command, timeout)
-    }
-
-    /// `writeWithID` for a state machine whose `apply` returns nothing.
-    public func writeWithID(
-        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
-    ) async throws(RaftError) -> (output: Void, id: LogID) {
-        try await writtenWithID(command, timeout)
-    }
-}
-
-extension RaftNode {
-    /// `write` for any type of output. The public forms let the compiler refuse one that cannot be encoded.
-    package func written(
-        _ command: Machine.Command, _ timeout: Duration, entry: AppliedEntry? = nil
-    ) async throws(RaftError) -> Machine.Output {
-        try checkCancellation()
-        let write = try beginWrite(command, timeout: timeout, entry: entry)
-        await write.untilEnded()
-        // The program's decoder runs in the caller's task, where it delays nobody else.
-        return try output(in: reply(to: write))
-    }
-
-    /// `writeWithID` for any type of output.
-    package func writtenWithID(
-        _ command: Machine.Command, _ timeout: Duration
-    ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {
         let entry = AppliedEntry()
-        let output = try await written(command, timeout, entry: entry)
+        let output = try await write(command, timeout: timeout, entry: entry)
         guard let id = entry.id else {
             throw RaftError(
                 .replyDropped,
@@ -143,11 +126,25 @@ extension RaftNode {
         return (output, id)
     }
 
+    func write(
+        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?
+    ) async throws(RaftError) -> Machine.Output {
+        if let engine { return try await engine.write(command, timeout: timeout, entry: entry) }
+        try checkCancellation()
+        let write = try beginWrite(command, timeout: timeout, entry: entry)
+        await write.untilEnded()
+        // The program's decoder runs in the caller's task, where it delays nobody else.
+        return try output(in: reply(to: write))
+    }
+
     /// `write` without a task. `completion` is called once, on any thread.
     package func write(
         _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout, wantsID: Bool = false,
         completion: @escaping @Sendable (Result<(output: Machine.Output, id: LogID?), RaftError>) -> Void
     ) {
+        if let engine {
+            return engine.write(command, for: nil, timeout: timeout, wantsID: wantsID, completion: completion)
+        }
         let entry = wantsID ? AppliedEntry() : nil
         do {
             _ = try beginWrite(command, timeout: timeout, entry: entry) { [self] write in

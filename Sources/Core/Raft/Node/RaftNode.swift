@@ -8,6 +8,9 @@ public import Logging
 ///
 /// Safe to use from any thread or task.
 public final class RaftNode<Machine: StateMachine>: Sendable {
+    /// Nil unless the machine runs inside another one, as an application does. This node then shares all its parts with
+    /// the node of that other machine, and the engine translates the calls whose types differ.
+    package let engine: (any NodeEngine<Machine>)?
     package let settings: Configuration
     let supervisor: Supervisor
     let handle: NodeHandle
@@ -19,7 +22,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     private let bootstrap: ClusterConfiguration?
     package let loop: any Loop
     let deadlines: Deadlines
-    let batchHold: BatchHold
+    let batchDelay: BatchDelay
     let logger: Logger
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
@@ -28,20 +31,19 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     let groupCallType = TypedGroup<Machine.Output>.Call.self
     private let ownGroupLimits: CommandGroup.Limits
     private let forwardedGroupLimits: CommandGroup.Limits
-    let replicatedOutputType = Machine.Output.self as? any ReplicatedOutput.Type
     /// Nil if the outputs cannot be encoded.
     let outputCodec = OutputCodec<Machine.Output>.found
     let writes: Locked<WriteSchedule>
     let reads: ReadRouter
-    let openCalls = OpenCalls()
-    /// The number of proposals that wait for a leader between two attempts.
-    let pausedCallCount = Locked(0)
+    let openCalls: OpenCalls
     let hasTracer: Bool
     let usesFastPath: Bool
     let writeCounter: CallCounter?
     let readCounter: CallCounter?
-    /// What a module above this one keeps for the node.
-    package let attachment = Locked<(any Sendable)?>(nil)
+    /// Made for the first wait.
+    package let stateWaiters = Locked<StateWaiters<Machine>?>(nil)
+    /// Nil unless a service runs the node.
+    package let serviceShutdown: Locked<ServiceShutdown?>
 
     /// Creates a node. It does nothing until ``start()`` is called.
     ///
@@ -63,7 +65,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///     default accepts every write, which suits a cluster where only the program itself calls its nodes.
     ///   - logger: Receives the node's log messages.
     /// - Throws: ``RaftError/Code/invalidConfiguration``.
-    public init(
+    public convenience init(
         configuration: Configuration, machine: sending Machine, store: any LogStore, transport: any Transport,
         loops: NodeLoops, bootstrap: ClusterConfiguration? = nil, snapshots: (any SnapshotStore)? = nil,
         peers: any PeerMemory = MemoryPeerMemory(),
@@ -71,6 +73,20 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         refusesForwarded: @escaping @Sendable (NodeID, ForwardedCaller?) -> String? = { _, _ in nil },
         logger: Logger = Logger(label: "raft")
     ) throws(RaftError) {
+        let given = GivenParts(
+            store: store, transport: transport, loops: loops, bootstrap: bootstrap, snapshots: snapshots, peers: peers,
+            seed: seed, refusesForwarded: refusesForwarded, logger: logger)
+        if let choice = Machine.engineChoice {
+            self.init(over: try choice.type.make(configuration, machine, given))
+        } else {
+            try self.init(configuration, machine, given)
+        }
+    }
+
+    init(_ configuration: Configuration, _ machine: sending Machine, _ given: GivenParts) throws(RaftError) {
+        let loops = given.loops
+        let bootstrap = given.bootstrap
+        let logger = given.logger
         var configuration = configuration
         if Machine.self is WitnessMachine.Type { configuration.environment.isWitness = true }
         configuration.environment.replayCheck?.noteProgram(Machine.self, version: configuration.applicationVersion)
@@ -82,7 +98,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
             throw RaftError(.invalidConfiguration, reason)
         }
         try loops.join()
+        engine = nil
         settings = configuration
+        openCalls = OpenCalls()
+        serviceShutdown = Locked(nil)
         ownGroupLimits = CommandGroup.Limits(configuration)
         forwardedGroupLimits = CommandGroup.Limits(configuration, isForwarded: true)
         hasTracer = configuration.tracer != nil
@@ -91,14 +110,14 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         readCounter = configuration.environment.callCounters?.reads
         loop = loops.loop
         deadlines = Deadlines(loop: loops.loop)
-        batchHold = BatchHold(loop: loops.loop)
+        batchDelay = BatchDelay(loop: loops.loop)
         self.bootstrap = bootstrap
         mailbox = MessageQueue<Message>(loop: loops.loop, maximumCount: configuration.maximumWaitingCalls)
-        let reader = LogReader(store: store, loop: loops.reads)
+        let reader = LogReader(store: given.store, loop: loops.reads)
         let applier = Applier<Machine>(
             machine: machine, loop: Machine.execution == .inline ? loops.loop : loops.apply, node: mailbox,
             reader: reader, maximumBytes: configuration.maximumApplyBytes,
-            builder: snapshots.map { SnapshotBuilder(store: $0, builds: loops.builds, reads: loops.reads) },
+            builder: given.snapshots.map { SnapshotBuilder(store: $0, builds: loops.builds, reads: loops.reads) },
             settings: configuration, logger: logger)
         self.applier = applier
         gate = applier.gate
@@ -107,20 +126,51 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         var nodeLogger = logger
         nodeLogger[metadataKey: "node"] = "\(configuration.id)"
         self.logger = nodeLogger
-        let stores = NodeStores(log: store, snapshots: snapshots)
+        let stores = NodeStores(log: given.store, snapshots: given.snapshots)
         let parts = NodeParts(
-            settings: configuration, loops: loops, stores: stores, transport: transport, mailbox: mailbox,
-            applier: applier, reader: reader, peers: peers, seed: seed, deadlines: deadlines,
-            refusesForwarded: refusesForwarded, logger: nodeLogger)
+            settings: configuration, loops: loops, stores: stores, transport: given.transport, mailbox: mailbox,
+            applier: applier, reader: reader, peers: given.peers, seed: given.seed, deadlines: deadlines,
+            refusesForwarded: given.refusesForwarded, logger: nodeLogger)
         supervisor = Supervisor(settings: configuration, loops: loops, stores: stores, parts: parts, logger: nodeLogger)
         handle = supervisor.handle
-        writes = Locked(WriteSchedule(queue: WriteQueue(configuration, seed: ~seed)))
+        writes = Locked(WriteSchedule(queue: WriteQueue(configuration, seed: ~given.seed)))
         reads = ReadRouter(configuration, handle: handle, applier: applier, loop: loops.loop)
         failWritesAtEnd()
         onEnd { [reads] in reads.end() }
     }
 
-    deinit { mailbox.post(.admin(.stop(nil))) }
+    /// Creates the program's node for a machine that runs inside another one.
+    package init(over engine: some NodeEngine<Machine>) {
+        let inner = engine.raft
+        self.engine = engine
+        settings = inner.settings
+        supervisor = inner.supervisor
+        handle = inner.handle
+        mailbox = inner.mailbox
+        applier = inner.applier
+        gate = inner.gate
+        traps = inner.traps
+        bootstrap = inner.bootstrap
+        loop = inner.loop
+        deadlines = inner.deadlines
+        batchDelay = inner.batchDelay
+        logger = inner.logger
+        ownGroupLimits = inner.ownGroupLimits
+        forwardedGroupLimits = inner.forwardedGroupLimits
+        writes = inner.writes
+        reads = inner.reads
+        openCalls = inner.openCalls
+        hasTracer = inner.hasTracer
+        usesFastPath = inner.usesFastPath
+        writeCounter = inner.writeCounter
+        readCounter = inner.readCounter
+        serviceShutdown = inner.serviceShutdown
+    }
+
+    deinit {
+        // With an engine, the node underneath stops when it loses its own last reference.
+        if engine == nil { mailbox.post(.admin(.stop(nil))) }
+    }
 
     /// Runs tasks on the node's own loop. Use it for tasks that call this node very often: no other thread has to wake
     /// up to deliver an answer. These tasks must never block or compute for long.
@@ -152,87 +202,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     @inline(never)
     func error(for refusal: MessageQueue<Message>.Offer) -> RaftError { refusal.error(settings) }
 
-    /// Reads the state machine, and fails if there is no leader. It waits only during a handover, for at most an election
-    /// timeout. Most programs call `query`, which waits for a leader.
-    ///
-    /// - Parameters:
-    ///   - consistency: How recent the state must be; see ``ReadConsistency`` for guarantees and costs.
-    ///   - timeout: The longest time to wait. With nil, the read waits as long as the node runs and knows a leader.
-    ///   - body: Reads the state machine. Its result is returned.
-    /// - Throws: The error that `body` throws, or a ``RaftError``: ``RaftError/Code/notLeader``,
-    ///   ``RaftError/Code/tooStale``, ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/overloaded``,
-    ///   ``RaftError/Code/unavailable``, ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
-    public func read<Value: Sendable>(
-        _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (borrowing Machine) throws -> Value
-    ) async throws -> Value {
-        try await waitingItself { task in
-            let call = programRead(consistency, .duringHandover) { machine in
-                do { task.resume(returning: try body(machine)) } catch { task.resume(throwing: error) }
-            } failure: { error in
-                task.resume(throwing: error)
-            }
-            post(call, consistency, timeout)
-            return call
-        }
-    }
-
-    /// Like ``read(_:timeout:_:)``, with a completion handler. `completion` is called once: on the state machine's
-    /// loop, or on any thread if the node could not serve the read.
-    public func read<Value: Sendable>(
-        _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (borrowing Machine) throws -> Value,
-        completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
-    ) {
-        let call = PendingStateAccess(repetition(consistency, .duringHandover), body, completion: completion)
-        call.count(in: readCounter)
-        post(call, consistency, timeout)
-    }
-
-    /// Like ``read(_:timeout:_:completion:)``, but never waits for a handover. Simulations check each single attempt.
-    package func readOnce<Value: Sendable>(
-        _ consistency: ReadConsistency, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (borrowing Machine) throws -> Value,
-        completion: @escaping @Sendable (Result<Result<Value, any Error>, RaftError>) -> Void
-    ) {
-        post(PendingStateAccess(nil, body, completion: completion), consistency, timeout)
-    }
-
-    /// A read that counts as the program's.
-    func programRead(
-        _ consistency: ReadConsistency, _ persistence: ReadRouter.Persistence,
-        body: @escaping @Sendable (borrowing Machine) -> Void, failure: @escaping @Sendable (RaftError) -> Void
-    ) -> PendingStateAccess<Machine> {
-        let call = PendingStateAccess(repetition(consistency, persistence), body: body, failure: failure)
-        call.count(in: readCounter)
-        return call
-    }
-
-    private func repetition(
-        _ consistency: ReadConsistency, _ persistence: ReadRouter.Persistence
-    ) -> PendingStateAccess<Machine>.Repetition {
-        .init(router: reads, consistency: consistency, persistence: persistence)
-    }
-
-    /// Like ``readOnce(_:timeout:_:completion:)``, but returns no value: `body` answers its caller itself, on the state
-    /// machine's loop. `failure` is called instead if the node could not serve the read. This form needs no generic
-    /// type lookup at run time.
-    ///
-    /// - Parameter forClient: whether the read is refused until the node has caught up, whatever the settings say.
-    package func look(
-        _ consistency: ReadConsistency, timeout: Duration?, forClient: Bool = false,
-        _ body: @escaping @Sendable (borrowing Machine) -> Void, failure: @escaping @Sendable (RaftError) -> Void
-    ) {
-        post(PendingStateAccess(body: body, failure: failure), consistency, timeout, forClient: forClient)
-    }
-
-    func post(
-        _ call: PendingStateRead<Machine>, _ consistency: ReadConsistency, _ timeout: Duration?, forClient: Bool = false
-    ) {
-        reads.offer(call, consistency, forClient: forClient)
-        deadlines.add(call, within: timeout, "the read was not served")
-    }
-
     /// The current status of the node. It remains available after the node has stopped, with the reason.
     public var status: NodeStatus {
         var status = handle.status
@@ -251,38 +220,37 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         applier.abandon()
     }
 
-    /// Reads the status without copying it. Its session counts are not up to date. `look` must not call this node.
+    /// Reads the status without copying it. Its session counts are not up to date. `body` must not call this node.
     @inline(__always)
-    package func withStatus<Result>(_ look: (NodeStatus) -> Result) -> Result { handle.withStatus(look) }
+    package func withStatus<Result>(_ body: (NodeStatus) -> Result) -> Result { handle.withStatus(body) }
 
-    /// Reads the status without copying it, if it has changed since `version`. Returns false and does not call `look`
-    /// if it has not. Simulations call this after every event. `look` must not call this node.
-    package func withStatus(after version: inout UInt64, _ look: (NodeStatus) -> Void) -> Bool {
-        handle.withStatus(after: &version, look)
+    /// Reads the status without copying it, if it has changed since `version`. Returns false and does not call `body`
+    /// if it has not. Simulations call this after every event. `body` must not call this node.
+    package func withStatus(after version: inout UInt64, _ body: (NodeStatus) -> Void) -> Bool {
+        handle.withStatus(after: &version, body)
     }
 
     /// Creates a new cluster with this configuration, in which this node must be a voter. It is safe to make the same
     /// call on every initial member.
     ///
     /// - Throws: ``RaftError/Code/alreadyInitialized``, ``RaftError/Code/invalidConfiguration``,
-    ///   ``RaftError/Code/stopped``.
-    public func initialize(_ configuration: ClusterConfiguration) async throws(RaftError) {
-        try await waiting { done in
-            let call = PendingCompletion(done)
-            self.offer(.admin(.initialize(configuration, call)), call)
-        }
+    ///   ``RaftError/Code/stopped``. After ``RaftError/Code/deadlineExceeded`` or ``RaftError/Code/cancelled``, the call
+    ///   may still take effect.
+    public func initialize(_ configuration: ClusterConfiguration, timeout: Duration? = nil) async throws(RaftError) {
+        try await administer(timeout, { PendingCompletion($0) }, { .admin(.initialize(configuration, $0)) })
     }
 
     /// Builds a snapshot of everything this node has applied, and returns once it is durable. Returns immediately if
     /// that snapshot exists already. Works in every role. Reads and writes continue meanwhile.
     ///
-    /// - Throws: ``RaftError/Code/snapshotFailed``, ``RaftError/Code/stopped``.
+    /// - Throws: ``RaftError/Code/snapshotFailed``, ``RaftError/Code/stopped``. After ``RaftError/Code/deadlineExceeded``
+    ///   or ``RaftError/Code/cancelled``, the node goes on with the snapshot.
     @discardableResult
-    public func triggerSnapshot() async throws(RaftError) -> SnapshotManifest {
-        try await waiting { done in self.triggerSnapshot(completion: done) }
+    public func triggerSnapshot(timeout: Duration? = nil) async throws(RaftError) -> SnapshotManifest {
+        try await administer(timeout, { PendingSnapshot($0) }, { .admin(.triggerSnapshot($0)) })
     }
 
-    /// Like ``triggerSnapshot()``, with a completion handler.
+    /// Like ``triggerSnapshot(timeout:)``, with a completion handler.
     public func triggerSnapshot(completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
         let call = PendingSnapshot(completion)
         offer(.admin(.triggerSnapshot(call)), call)
@@ -292,23 +260,33 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// them has the snapshot or reports that it is already past it. Call it on the leader.
     ///
     /// - Throws: ``RaftError/Code/notLeader``, also if leadership is lost meanwhile; ``RaftError/Code/snapshotFailed``,
-    ///   ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``.
+    ///   ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``, ``RaftError/Code/deadlineExceeded``.
     @discardableResult
-    public func pushSnapshot(to peer: NodeID? = nil) async throws(RaftError) -> SnapshotManifest {
-        let slot = PendingCallSlot()
-        return try await waiting(slot) { done in
-            let call = PendingSnapshot(done)
-            self.offer(.admin(.pushSnapshot(to: peer, call)), call)
-            slot.set(call)
-        }
+    public func pushSnapshot(
+        to peer: NodeID? = nil, timeout: Duration? = nil
+    ) async throws(RaftError) -> SnapshotManifest {
+        try await administer(timeout, { PendingSnapshot($0) }, { .admin(.pushSnapshot(to: peer, $0)) })
     }
 
-    /// Like ``pushSnapshot(to:)``, with a completion handler.
+    /// Like ``pushSnapshot(to:timeout:)``, with a completion handler.
     public func pushSnapshot(
         to peer: NodeID? = nil, completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void
     ) {
         let call = PendingSnapshot(completion)
         offer(.admin(.pushSnapshot(to: peer, call)), call)
+    }
+
+    private func administer<Value: Sendable, Call: PendingCall>(
+        _ timeout: Duration?, _ make: (@escaping @Sendable (Result<Value, RaftError>) -> Void) -> Call,
+        _ message: (Call) -> Message
+    ) async throws(RaftError) -> Value {
+        let slot = PendingCallSlot(outcomeIfCancelled: .unknown)
+        return try await waiting(slot) { (done: @escaping @Sendable (Result<Value, RaftError>) -> Void) in
+            let call = make(done)
+            offer(message(call), call)
+            deadlines.add(call, within: timeout, "the call was not finished", outcome: .unknown)
+            slot.set(call)
+        }
     }
 
     /// Stops the node. Open calls of `write` and `query` may first finish, and a leader hands leadership over, each within

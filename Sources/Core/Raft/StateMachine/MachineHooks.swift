@@ -1,4 +1,4 @@
-// This library wraps a program's state machine, commands and outputs in types of its own. A wrapper describes itself with
+// This library wraps a program's state machine and commands in types of its own. A wrapper describes itself with
 // one of these values, through a hidden requirement of its public protocol. No part has a default, so a new part does not
 // compile until every wrapper supplies it. A program cannot create these values, so its own types have none.
 // The requirement therefore defaults to nil, and the compiler does not notice a new wrapper that lacks its hooks.
@@ -14,6 +14,8 @@ public struct MachineHooks<Machine: StateMachine> {
     package let forEachAddedField: (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void
     /// What a failed test shows for a command.
     package let shownCommand: (Machine.Command) -> any Sendable
+    /// What the program has returned. Tests compare it between the members.
+    package let programOutput: (Machine.Output) -> any Sendable
     /// The versions at which the state machine migrates its state by itself.
     package let migrationVersions: () -> [UInt32]
     /// Migrates a state that nobody uses to the version of the settings, and returns what is wrong with the result.
@@ -24,6 +26,7 @@ public struct MachineHooks<Machine: StateMachine> {
         programState: @escaping (Machine) -> any StateMachine,
         forEachAddedField: @escaping (Machine, _ visit: (_ name: String, any Encodable) -> Void) -> Void,
         shownCommand: @escaping (Machine.Command) -> any Sendable,
+        programOutput: @escaping (Machine.Output) -> any Sendable,
         migrationVersions: @escaping () -> [UInt32],
         rehearseMigrations: @escaping (Machine, _ after: UInt32, Configuration) -> String?
     ) {
@@ -31,6 +34,7 @@ public struct MachineHooks<Machine: StateMachine> {
         self.programState = programState
         self.forEachAddedField = forEachAddedField
         self.shownCommand = shownCommand
+        self.programOutput = programOutput
         self.migrationVersions = migrationVersions
         self.rehearseMigrations = rehearseMigrations
     }
@@ -53,13 +57,4 @@ public struct CommandHooks {
         self.subject = subject
         self.replacement = replacement
     }
-}
-
-/// What is inside one of this library's outputs.
-@_documentation(visibility: internal)
-public struct OutputHooks {
-    /// What the program has returned. Tests compare it between the members.
-    package let programValue: any Sendable
-
-    package init(programValue: any Sendable) { self.programValue = programValue }
 }

@@ -172,7 +172,7 @@ public protocol StateMachine: SendableMetatype {
     /// func localProperties() -> LocalProperties<Self> { LocalProperties { [logger] in $0.logger = logger } }
     /// ```
     ///
-    /// The default keeps nothing. With RaftCodable, it keeps the properties that are not coded.
+    /// For a `Codable` machine, the default keeps the properties that are not coded. For others it keeps nothing.
     func localProperties() -> LocalProperties<Self>
 
     /// Writes out everything that must be on disk before a clean shutdown.
@@ -187,7 +187,7 @@ public protocol StateMachine: SendableMetatype {
 
     /// For types that run only within a state machine of this library. Leave it nil.
     @_documentation(visibility: internal)
-    static var refusalAsMachine: RaftError? { get }
+    static var engineChoice: EngineChoice<Self>? { get }
 }
 
 /// How a state machine supports client sessions. In a session, a command that is sent again is applied only once.
@@ -225,7 +225,7 @@ extension StateMachine {
     public static var machineHooks: MachineHooks<Self>? { nil }
 
     @_documentation(visibility: internal)
-    public static var refusalAsMachine: RaftError? { nil }
+    public static var engineChoice: EngineChoice<Self>? { nil }
     public static var makesSnapshots: Bool { false }
     public mutating func snapshot() throws -> StateSnapshot {
         throw RaftError(.snapshotFailed, "\(Self.self) makes no snapshots")

@@ -190,7 +190,7 @@ final class EtcdStore: EtcdBackend {
         _ answer: @escaping Answer<Value>, _ body: @escaping @Sendable (borrowing KeyValueMachine) -> Void
     ) {
         let timeout = caller.timeout ?? Self.longestCall
-        node.look(consistency, timeout: wait?.rest(of: timeout) ?? timeout, forClient: showsKeys, body) {
+        node.readState(consistency, timeout: wait?.rest(of: timeout) ?? timeout, forClient: showsKeys, body) {
             [self] error in
             fail(RPCStatus(etcd: error), isLeaderless: error.code == .notLeader, after: wait, caller, answer) {
                 [self] wait in

@@ -14,7 +14,7 @@ struct AccessService: Sendable {
         var table = ServiceTable()
         table.register(ClientMethods.readAccess) { call in
             guard !isWitness else { return call.fail(Witness.refusal(of: node)) }
-            node.look(.linearizable, timeout: call.timeout ?? ClientReads.longestRead) { machine in
+            node.readState(.linearizable, timeout: call.timeout ?? ClientReads.longestRead) { machine in
                 call.respond(ReadAccessResponse(machine.published.policy.rules).encoded())
             } failure: {
                 call.fail(RPCStatus($0))

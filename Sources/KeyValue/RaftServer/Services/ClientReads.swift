@@ -90,7 +90,7 @@ final class ClientReads: Sendable {
     }
 
     private func runAgain(_ read: some ClientRead, turn: MemoryTurn? = nil, neededBytes: Int? = nil) {
-        node.look(.local, timeout: read.timeout ?? Self.longestRead) { [self] machine in
+        node.readState(.local, timeout: read.timeout ?? Self.longestRead) { [self] machine in
             run(read, on: machine, turn: turn, neededBytes: neededBytes)
         } failure: { error in
             turn?.end()

@@ -334,7 +334,7 @@ final class ClientService: Sendable {
     ) {
         let promise = consistency.atNode(offset: published.offset)
         let read = Read(call: call, revision: revision, body: body)
-        node.look(promise, timeout: call.timeout ?? ClientReads.longestRead, forClient: true) { [reads] machine in
+        node.readState(promise, timeout: call.timeout ?? ClientReads.longestRead, forClient: true) { [reads] machine in
             reads.run(read, on: machine)
         } failure: { error in
             call.fail(RPCStatus(error))

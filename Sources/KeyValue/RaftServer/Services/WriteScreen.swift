@@ -55,7 +55,7 @@ struct WriteScreen: Sendable {
         _ consistency: ReadConsistency, since start: Duration, _ timeout: Duration?, _ done: @escaping Completion,
         _ judge: @escaping @Sendable (borrowing KeyValueMachine) throws -> Objection?
     ) {
-        node.look(consistency, timeout: (timeout ?? ClientReads.longestRead) - (now() - start)) { machine in
+        node.readState(consistency, timeout: (timeout ?? ClientReads.longestRead) - (now() - start)) { machine in
             let objection: Objection?
             do { objection = try judge(machine) } catch {
                 return done(.failed(RaftError(reading: error)), now() - start)

@@ -44,7 +44,7 @@ final class FirstRevision: Sendable {
             guard case .success(.success(let current)) = result, !isRaised else {
                 return isRaising.withLock { $0 = false }
             }
-            let now = UInt64(clamping: UTC.nanoseconds / 1000)
+            let now = UInt64(clamping: WallClock.nanoseconds / 1000)
             let first = GenerationRevisions.first(after: current, microseconds: now, gap: start)
             if first != now {
                 logger.warning(

@@ -20,7 +20,7 @@ public enum KeyValueRecovery {
             start: plan.id.index.rawValue, last: plan.survivor.last.index.rawValue,
             committedThrough: plan.survivor.snapshot?.index.rawValue ?? 0)
         takeover.floor = recovery.succession?.revisionFloor ?? 0
-        takeover.microseconds = UInt64(clamping: UTC.nanoseconds / 1000)
+        takeover.microseconds = UInt64(clamping: WallClock.nanoseconds / 1000)
         let configuration = try plan.configuration.recording(
             GenerationStart(index: plan.id.index, isRestore: false),
             applicationVersion: KeyValueCommand.versionOfRequests)

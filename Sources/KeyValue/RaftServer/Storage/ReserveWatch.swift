@@ -65,7 +65,7 @@ final class ReserveWatch: Sendable {
             return state.admittedBytes
         }
         guard isFull else { return }
-        node.look(.atLeast(last), timeout: .seconds(2)) { [self] machine in
+        node.readState(.atLeast(last), timeout: .seconds(2)) { [self] machine in
             let room = (try? machine.makeReadView()).map { ($0, machine.spareBytes) }
             state.withLock { ($0.room, $0.admittedBytes, $0.isLooking) = (room, $0.admittedBytes - admitted, false) }
         } failure: { [self] _ in

@@ -68,7 +68,7 @@ final class StateKeeper: Sendable {
             return state.isBusy
         }
         guard !wasBusy else { return }
-        node.look(.local, timeout: nil) { [self] machine in
+        node.readState(.local, timeout: nil) { [self] machine in
             defer { state.withLock { $0.isBusy = false } }
             do {
                 try machine.maintain()
@@ -87,7 +87,7 @@ final class StateKeeper: Sendable {
 
     private func clean(_ machine: borrowing KeyValueMachine, stepCount: Int) {
         do { guard stepCount > 0, try machine.clean() else { return } } catch { return report(error) }
-        node.look(.local, timeout: nil) { [self] in
+        node.readState(.local, timeout: nil) { [self] in
             clean($0, stepCount: stepCount - 1)
         } failure: { _ in
         }

@@ -99,10 +99,7 @@ extension ActorGroup.Command {
 }
 
 extension ActorGroup.Output {
-    @_documentation(visibility: internal)
-    public var outputHooks: OutputHooks? { OutputHooks(programValue: programValue) }
-
-    private var programValue: any Sendable {
+    var programValue: any Sendable {
         switch content {
         case .nothing: ()
         case .value(let value): value
@@ -111,10 +108,10 @@ extension ActorGroup.Output {
     }
 }
 
-extension ApplicationNode {
-    /// Sends a message to an actor of a single group, and returns its reply. Options and errors are those of `propose`.
+extension RaftNode {
+    /// Makes one attempt to send a message to an actor of this group, and returns its reply.
     @discardableResult
-    public func send<Service, Message: ActorMessage>(
+    package func send<Service, Message: ActorMessage>(
         _ message: Message, to id: String, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
     ) async throws(RaftError) -> Message.Reply where Machine == ActorGroup<Service> {
         try await propose(Machine.Command(message, to: id), options: options).reply(to: Message.self)

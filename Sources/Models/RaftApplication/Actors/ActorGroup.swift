@@ -1,12 +1,12 @@
 public import Raft
 
-/// The ``Application`` that holds the actors of one Raft group. Hosts make their own. Give one to a `TestCluster` or a
+/// The ``ReplicatedApplication`` that holds the actors of one Raft group. Hosts make their own. Give one to a `TestCluster` or a
 /// single node, and it holds all actors.
 ///
 /// To run actors on nodes, pass `application: ActorGroup<Shop>()` to `withRaftNode`, and call
 /// `options.clients.allowActors()`. In `configure`, set `applicationVersion` to the service's `version`. Then call the
 /// actors with `ClusterClient.actor` or `node.send(_:to:)`.
-public struct ActorGroup<Service: ActorService>: Application, Sendable {
+public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable {
     /// Which of the service's groups this is; nil if it holds all actors.
     let index: Int?
     let catalog = ActorCatalog.of(Service.self)
@@ -176,6 +176,7 @@ extension ActorGroup {
     public static var machineHooks: MachineHooks<Self>? {
         MachineHooks(
             codedState: { $0.codedState }, programState: { $0 }, forEachAddedField: { _, _ in }, shownCommand: { $0 },
+            programOutput: { $0.programValue },
             migrationVersions: { [] }, rehearseMigrations: { _, _, _ in nil })
     }
 

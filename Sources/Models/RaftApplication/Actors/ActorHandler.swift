@@ -80,3 +80,13 @@ extension ActorHandler.Reply {
         }
     }
 }
+
+/// Reads a reply that is `Void` or `Codable`. `Void` is read from any bytes, so a later release may return a value.
+func decodedOutput<Value>(from bytes: ArraySlice<UInt8>) throws -> Value {
+    if Value.self == Void.self { return exactCast(()) }
+    guard let type = Value.self as? any Decodable.Type else {
+        throw RaftError(.corrupt, "an output of type \(Value.self) cannot be read; make it Codable")
+    }
+    func read(_ type: (some Decodable).Type) throws -> Value { exactCast(try CodedValue.output(type, from: bytes)) }
+    return try read(type)
+}

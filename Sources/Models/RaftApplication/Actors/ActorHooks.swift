@@ -5,7 +5,7 @@ internal import Synchronization
 ///
 /// As in `MachineHooks`, no part has a default, and a program cannot create this value.
 @_documentation(visibility: internal)
-public struct ActorHooks<Machine: Application>: Sendable {
+public struct ActorHooks<Machine: ReplicatedApplication>: Sendable {
     let kinds: @Sendable () -> [any ReplicatedActor.Type]
     let timer: @Sendable (Machine.Timer) -> ActorValue
     /// The birth of the timer's actor.
@@ -35,7 +35,7 @@ public struct ActorHooks<Machine: Application>: Sendable {
         @Sendable (inout Machine, AddressedMessage, MessageRoute, inout ApplicationContext<Machine>) throws -> Void
     /// Copies what the answer to an inspection needs, and returns how to encode it.
     let inspect:
-        @Sendable (ActorInspection, borrowing HostedApplication<Machine>, ApplicationNode<Machine>) throws ->
+        @Sendable (ActorInspection, borrowing HostedApplication<Machine>, ApplicationEngine<Machine>) throws ->
             @Sendable () throws -> [UInt8]
 }
 

@@ -48,12 +48,12 @@ package protocol ActorNode: Sendable {
         done: @escaping @Sendable (Result<[UInt8], RaftError>) -> Void)
 }
 
-extension ApplicationNode {
+extension ApplicationEngine {
     package var actorNode: (any ActorNode)? { Machine.actorHooks.map { InspectedNode(node: self, actors: $0) } }
 }
 
-private struct InspectedNode<Machine: Application>: ActorNode {
-    let node: ApplicationNode<Machine>
+private struct InspectedNode<Machine: ReplicatedApplication>: ActorNode {
+    let node: ApplicationEngine<Machine>
     let actors: ActorHooks<Machine>
     private var raft: RaftNode<HostedApplication<Machine>> { node.raft }
     var traps: ReplicaTraps? { raft.traps }
@@ -61,7 +61,7 @@ private struct InspectedNode<Machine: Application>: ActorNode {
     func copyActors(
         of kind: String, timeout: Duration?, done: @escaping @Sendable (Result<CopiedActors, RaftError>) -> Void
     ) {
-        raft.lookWithIndex(.linearizable, timeout: timeout, forClient: true) { [actors] hosted, _ in
+        raft.readStateWithIndex(.linearizable, timeout: timeout, forClient: true) { [actors] hosted, _ in
             do {
                 let table = try actors.table(hosted.application, kind)
                 done(.success(CopiedActors(target: table.target, contents: try table.usableContents())))
@@ -94,7 +94,7 @@ private struct InspectedNode<Machine: Application>: ActorNode {
             return Result { try traps.run({ subject }, refuse: refuse, body) }
                 .mapError { RaftError(.invalidConfiguration, CodedValue.reason($0)) }
         }
-        raft.lookWithIndex(.linearizable, timeout: timeout, forClient: true) { [self] hosted, _ in
+        raft.readStateWithIndex(.linearizable, timeout: timeout, forClient: true) { [self] hosted, _ in
             let prepared = scoped { try actors.inspect(inspection, hosted, node) }
             loop.post(Block { done(prepared.flatMap { scoped($0) }) })
         } failure: {
@@ -105,7 +105,7 @@ private struct InspectedNode<Machine: Application>: ActorNode {
 
 extension ActorGroup {
     static func prepare(
-        _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationNode<Self>
+        _ inspection: ActorInspection, from hosted: borrowing HostedApplication<Self>, on node: ApplicationEngine<Self>
     ) throws -> @Sendable () throws -> [UInt8] {
         let group = hosted.application
         switch inspection {
@@ -123,7 +123,7 @@ extension ActorGroup {
             }
             let (own, birth) = (try state(of: kind.type), group.table(of: kind).birth(of: ActorID(id)))
             let (context, failures) = (hosted.context, node.duties.failures)
-            let first = ActorReport(host: node.status.id.rawValue, exists: birth != nil)
+            let first = ActorReport(host: node.raft.status.id.rawValue, exists: birth != nil)
             return {
                 var report = first
                 report.add(state: own)

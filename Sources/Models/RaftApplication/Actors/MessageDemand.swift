@@ -19,7 +19,7 @@ extension ActorGroup {
     }
 }
 
-extension ApplicationNode {
+extension ApplicationEngine {
     /// Finds the demand of each command. The read is linearizable, so it sees what earlier leaders have applied.
     ///
     /// - Parameter sessions: one for each command.
@@ -28,7 +28,7 @@ extension ApplicationNode {
         completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
     ) {
         guard let actors = Machine.actorHooks else { return completion(.success(commands.map { _ in .change })) }
-        raft.look(.linearizable, timeout: timeout) { [raft] machine in
+        raft.readState(.linearizable, timeout: timeout) { [raft] machine in
             let application = machine.application
             let context = machine.context
             let demands = commands.map { actors.demand(application, $0, caller, context) }

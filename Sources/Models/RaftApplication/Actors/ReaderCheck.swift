@@ -9,7 +9,7 @@ struct MessagePart {
 }
 
 /// Applies the `ReaderRules` for one replica: to the messages of clients, to forwarded ones, and to those between actors.
-final class ReaderCheck<Machine: Application>: Sendable {
+final class ReaderCheck<Machine: ReplicatedApplication>: Sendable {
     typealias Node = RaftNode<HostedApplication<Machine>>
 
     private struct Owner: Sendable {

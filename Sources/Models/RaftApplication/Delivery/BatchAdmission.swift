@@ -5,7 +5,7 @@ internal import Synchronization
 ///
 /// A message that cannot be applied enters the log with a refusal, and so goes back to its sender, or is parked if it is
 /// held. One that cannot be applied yet ends the batch, and the sender repeats it.
-struct BatchAdmission<Machine: Application>: Sendable {
+struct BatchAdmission<Machine: ReplicatedApplication>: Sendable {
     private enum Decision {
         /// - Parameter endsBatch: whether its check has used up the time for the batch.
         case propose([UInt8], endsBatch: Bool)

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// Applies the entries for messages between actors, on every replica.
-final class MessageApplier<Machine: Application>: Sendable {
+final class MessageApplier<Machine: ReplicatedApplication>: Sendable {
     /// Whether each route ends in this state machine.
     let holdsAllGroups: Bool
     /// Hears that a snapshot has taken its view of the state.

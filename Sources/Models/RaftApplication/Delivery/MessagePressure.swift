@@ -19,7 +19,7 @@ final class MessagePressure: Sendable {
     var level: Level? { isRaised.load(ordering: .relaxed) ? current.withLock { $0 } : nil }
 
     /// Why this leader has no room for a client's message; nil if it has.
-    func refusal<Machine: Application>(of command: Machine.Command, for _: Machine.Type) -> RaftError? {
+    func refusal<Machine: ReplicatedApplication>(of command: Machine.Command, for _: Machine.Type) -> RaftError? {
         guard let level, let actor = Machine.actorHooks?.receiver(command),
             let reason = level.parking.refusal(ofWorkFor: actor)
         else { return nil }

@@ -3,7 +3,7 @@ internal import Raft
 /// Proposes the messages that arrive at a leader, and acknowledges them once they are applied.
 ///
 /// It does not look for duplicates; the replicated ``Inbox`` does. During the pause of a backup, batches wait here.
-final class MessageReceiver<Machine: Application>: BatchReceiver {
+final class MessageReceiver<Machine: ReplicatedApplication>: BatchReceiver {
     private struct Pause {
         /// Tells this pause from earlier ones, whose timers may still fire.
         var number = 0
@@ -124,7 +124,7 @@ final class MessageReceiver<Machine: Application>: BatchReceiver {
         _ body: @escaping @Sendable (borrowing HostedApplication<Machine>, RaftNode<HostedApplication<Machine>>) -> Void
     ) {
         guard let node else { return done(.failure(Self.stopped)) }
-        node.look(.linearizable, timeout: Self.longestPause, forClient: true) {
+        node.readState(.linearizable, timeout: Self.longestPause, forClient: true) {
             body($0, node)
         } failure: {
             done(.failure($0))

@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// It acts on the state machine's thread, where it can read the outboxes without copying them. Acknowledgements and
 /// timers arrive on other threads. They only update the rules, under a lock, and ask for another ``act(on:)``.
-final class MessageSender<Machine: Application>: Sendable {
+final class MessageSender<Machine: ReplicatedApplication>: Sendable {
     private struct Leadership {
         let term: Term
         var rules: SenderRules

@@ -33,7 +33,7 @@ extension PendingEffects {
     /// Forgets the effects with these ids, each of which a note may follow.
     ///
     /// - Parameter isolatesActors: whether an effect that differs from the leader's may only be taken for one of its own actor.
-    mutating func finish<Machine: Application>(
+    mutating func finish<Machine: ReplicatedApplication>(
         _ report: [EffectID], of machine: Machine.Type, isolatesActors: Bool = false
     )
     where Machine.Effect == Effect {
@@ -54,7 +54,7 @@ extension PendingEffects {
     }
 
     /// The kind of an actor's effect is that of the program's value inside it.
-    func hashes<Machine: Application>(_ id: EffectID, of _: Machine.Type) -> (content: UInt64, kind: UInt32)?
+    func hashes<Machine: ReplicatedApplication>(_ id: EffectID, of _: Machine.Type) -> (content: UInt64, kind: UInt32)?
     where Machine.Effect == Effect {
         guard let effect = self[id], let whole = Fingerprinter.hashes(of: effect) else { return nil }
         let own = Machine.actorHooks.flatMap { Fingerprinter.hashes(of: $0.effect(effect).value) } ?? whole
@@ -62,7 +62,7 @@ extension PendingEffects {
     }
 
     /// Removes the effect of the same entry that the leader has meant. A second report of it must change nothing.
-    private mutating func finish<Machine: Application>(
+    private mutating func finish<Machine: ReplicatedApplication>(
         _ id: EffectID, _ content: UInt64, _ kind: UInt32, isUnique: Bool, isolatesActors: Bool,
         of machine: Machine.Type
     ) where Machine.Effect == Effect {

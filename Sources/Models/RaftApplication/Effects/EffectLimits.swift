@@ -1,4 +1,4 @@
-/// How the leader runs an effect: see ``Application/limits(of:)``.
+/// How the leader runs an effect: see ``ReplicatedApplication/limits(of:)``.
 public struct EffectLimits: Hashable, Sendable {
     /// Effects with the same name share their slots, and never wait for others.
     public var queue: String

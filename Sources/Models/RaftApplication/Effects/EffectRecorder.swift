@@ -1,7 +1,7 @@
 internal import Raft
 
 /// Proposes ``EffectRecord``s while its node leads, one at a time. The effects that are requested meanwhile share the next.
-final class EffectRecorder<Machine: Application>: Sendable {
+final class EffectRecorder<Machine: ReplicatedApplication>: Sendable {
     /// The group's clients wait behind a part.
     private static var maximumPartBytes: Int { 256 << 10 }
 

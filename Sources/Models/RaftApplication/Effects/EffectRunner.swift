@@ -27,7 +27,7 @@ package struct EffectRunner: Sendable {
         threads = EffectThreadTable { executor ?? EffectThreads(maximumCount: min(maximumConcurrent, 16)) }
     }
 
-    package func performer<Machine: Application>(
+    package func performer<Machine: ReplicatedApplication>(
         on node: RaftNode<HostedApplication<Machine>>,
         _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) -> EffectPerformer<Machine.Effect> {

@@ -3,7 +3,7 @@ internal import Raft
 /// The replicated parts of an ``ApplicationContext``, for a snapshot or a digest on another thread.
 ///
 /// It lacks the indexes of timers and keys, which the replica would otherwise have to copy for its next change.
-struct ContextCopy<Machine: Application>: Sendable {
+struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
     let time: LeaderTime
     let timers: TimerQueue
     let effects: PendingEffects<Machine.Effect>

@@ -5,7 +5,7 @@ internal import Raft
 /// Members that run different releases of a program are compared in two cases: if it is a service of actors, or an
 /// application whose properties and cases are unchanged. Some changes suspend that until the rollout ends, such as a
 /// release with `acceptsChangedReplay`.
-struct DigestedApplication<Machine: Application>: Encodable {
+struct DigestedApplication<Machine: ReplicatedApplication>: Encodable {
     private enum CodingKeys: CodingKey { case state, time, timers, effects, loggedEffects, messages, keys }
 
     /// Up to this many timers are hashed one by one, which lets a test name the one that differs.

@@ -9,7 +9,7 @@ package struct EffectPerformer<Effect>: Sendable {
     /// Begins an attempt, and reports its end: with an error, or nil if it is done.
     package var perform:
         @Sendable (Effect, EffectID, EffectAttempt, _ ended: @escaping @Sendable ((any Error)?) -> Void) -> Void
-    /// Why an effect has to wait until ``ApplicationNode/resumeEffects()``; nil if it can be attempted.
+    /// Why an effect has to wait until ``ApplicationEngine/resumeEffects()``; nil if it can be attempted.
     package var refusal: @Sendable (Effect) -> RaftError? = { _ in nil }
 
     package init(
@@ -25,7 +25,7 @@ package struct EffectPerformer<Effect>: Sendable {
 }
 
 /// Carries out the ``DutyRules`` while a node leads. It has no task, so the simulator can run it.
-final class Duties<Machine: Application>: Sendable {
+final class Duties<Machine: ReplicatedApplication>: Sendable {
     typealias Node = RaftNode<HostedApplication<Machine>>
     private typealias Entry = HostedCommand<Machine.Command>
 
@@ -149,7 +149,7 @@ final class Duties<Machine: Application>: Sendable {
     /// Waits for the entries of earlier leaders, which may say that effects are done.
     private func catchUp(_ term: Term) {
         guard state.withLock({ $0.term == term }) else { return }
-        node?.lookWithIndex(.linearizable, timeout: nil) { [self] machine, index in
+        node?.readStateWithIndex(.linearizable, timeout: nil) { [self] machine, index in
             let rules = DutyRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
             let messageStore = machine.context.messageStore
             state.withLock { state in
@@ -166,7 +166,7 @@ final class Duties<Machine: Application>: Sendable {
     private func follow(_ term: Term, _ machine: borrowing HostedApplication<Machine>, _ index: LogIndex) {
         guard state.withLock({ $0.term == term }) else { return }
         act(on: machine)
-        node?.look(after: index) { [self] in
+        node?.readState(after: index) { [self] in
             follow(term, $0, $1)
         } failure: { _ in
         }
@@ -193,11 +193,11 @@ final class Duties<Machine: Application>: Sendable {
         failure: @escaping @Sendable (RaftError) -> Void
     ) {
         guard let node else { return }
-        guard isOnHost else { return node.look(.local, timeout: nil, body, failure: failure) }
+        guard isOnHost else { return node.readState(.local, timeout: nil, body, failure: failure) }
         // Wakes the group: only the answers to heartbeats tell whether the other clocks have jumped, too.
-        if clock.needsReadings { node.look(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
+        if clock.needsReadings { node.readState(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
         // The node does not notice this, so the group goes on resting.
-        node.look(after: .zero, { machine, _ in body(machine) }, failure: failure)
+        node.readState(after: .zero, { machine, _ in body(machine) }, failure: failure)
     }
 
     private func act(on machine: borrowing HostedApplication<Machine>) {

@@ -113,7 +113,7 @@ struct DutyRules {
     /// While the time is ahead of the clocks, the next leader continues from the last entry. So a leader records its progress:
     /// often at first, since terms may be short.
     private mutating func nextUpkeep(
-        _ context: ApplicationContext<some Application>, isAhead: Bool, _ now: Instant
+        _ context: ApplicationContext<some ReplicatedApplication>, isAhead: Bool, _ now: Instant
     ) -> LeaderTime? {
         let began = beganAt ?? now
         beganAt = began
@@ -157,7 +157,7 @@ struct DutyRules {
     }
 
     /// Those that the next step puts into their queues.
-    func newEffects(in context: ApplicationContext<some Application>) -> [EffectID] {
+    func newEffects(in context: ApplicationContext<some ReplicatedApplication>) -> [EffectID] {
         resumed
             + Array(
                 sequence(state: cursor) { last in

@@ -1,9 +1,9 @@
-public import Raft
+package import Raft
 
-/// The state machine that holds an ``Application`` with its time, timers and effects. ``ApplicationNode`` hides it.
-public struct HostedApplication<Machine: Application>: StateMachine {
+/// The state machine that holds a ``ReplicatedApplication`` with its time, timers and effects. ``ApplicationEngine`` hides it.
+package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
     /// The application's own state.
-    public private(set) var application: Machine
+    package private(set) var application: Machine
     var context = ApplicationContext<Machine>()
     /// Nil unless it holds actors.
     let messageApplier: MessageApplier<Machine>?
@@ -19,12 +19,12 @@ public struct HostedApplication<Machine: Application>: StateMachine {
     package var timerCount: Int { context.timers.count }
     package var pendingEffectCount: Int { context.effects.count }
 
-    public static var execution: StateMachineExecution { Machine.execution }
-    public static var makesSnapshots: Bool { Machine.makesSnapshots }
-    public var stateDigest: UInt64? { application.stateDigest }
-    public mutating func close() throws { try application.close() }
+    package static var execution: StateMachineExecution { Machine.execution }
+    package static var makesSnapshots: Bool { Machine.makesSnapshots }
+    package var stateDigest: UInt64? { application.stateDigest }
+    package mutating func close() throws { try application.close() }
 
-    public mutating func open(logEnd: LogID) throws {
+    package mutating func open(logEnd: LogID) throws {
         try application.open(logEnd: logEnd)
         guard application.lastApplied == nil, Machine.sessions != .kept else {
             throw RaftError(
@@ -34,7 +34,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         }
     }
 
-    public func localProperties() -> LocalProperties<Self> {
+    package func localProperties() -> LocalProperties<Self> {
         let own = application.localProperties()
         var properties = LocalProperties<Self> { own.restore(&$0.application) }
         properties.warnings = own.warnings
@@ -43,7 +43,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     // MARK: Entries
 
-    public mutating func apply(
+    package mutating func apply(
         _ batch: CommandBatch<HostedCommand<Machine.Command>>, into outputs: inout [HostedOutput<Machine.Output>]
     ) throws {
         var changes = batch.versionChanges[...]
@@ -110,7 +110,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         context.version = version
     }
 
-    public mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
+    package mutating func apply(_ entry: HostedCommand<Machine.Command>, at id: LogID) throws -> HostedOutput<
         Machine.Output
     > { try apply(entry, at: id) { _ in } }
 
@@ -187,17 +187,17 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 
     // MARK: Members
 
-    public static var appliesMembersFromVersion: UInt32? { Machine.appliesMembersFromVersion }
+    package static var appliesMembersFromVersion: UInt32? { Machine.appliesMembersFromVersion }
 
-    public mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws {
+    package mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws {
         try application.applyMembers(members, at: id)
     }
 
     // MARK: Snapshots
 
-    public mutating func snapshot() throws -> StateSnapshot { try snapshot(for: .max) }
+    package mutating func snapshot() throws -> StateSnapshot { try snapshot(for: .max) }
 
-    public mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
+    package mutating func snapshot(for applicationVersion: UInt32) throws -> StateSnapshot {
         let own = try application.snapshot(for: applicationVersion)
         if applicationVersion < Machine.firstVersion, timerCount + pendingEffectCount == 0 { return own }
         defer { messageApplier?.onSnapshot(()) }
@@ -207,7 +207,7 @@ public struct HostedApplication<Machine: Application>: StateMachine {
         }
     }
 
-    public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
+    package mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
         // Frees the old timers and keys before the new ones are read.
         context = ApplicationContext()
         context = try SavedContext.read(from: &contents, through: last)
@@ -216,11 +216,11 @@ public struct HostedApplication<Machine: Application>: StateMachine {
 }
 
 extension HostedApplication {
-    @_documentation(visibility: internal)
-    public static var machineHooks: MachineHooks<Self>? {
+    package static var machineHooks: MachineHooks<Self>? {
         MachineHooks(
             codedState: { $0.codedState }, programState: { $0.application },
             forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue },
+            programOutput: { $0.value.map { Machine.machineHooks?.programOutput($0) ?? $0 } ?? () },
             migrationVersions: { Machine.migrations.map(\.version) },
             rehearseMigrations: { $0.application.faultOfMigrations(after: $1, $2) })
     }
@@ -235,7 +235,7 @@ extension HostedApplication {
     }
 }
 
-extension Application {
+extension ReplicatedApplication {
     /// Not inlined, because the caller would then look up the type of the command even if it needs none.
     @inline(never)
     mutating func decodeAndApply(
@@ -248,8 +248,7 @@ extension Application {
 }
 
 extension HostedCommand {
-    @_documentation(visibility: internal)
-    public static var commandHooks: CommandHooks? {
+    package static var commandHooks: CommandHooks? {
         CommandHooks(subject: subject(of:), replacement: replacement(forSkipped:timers:))
     }
 

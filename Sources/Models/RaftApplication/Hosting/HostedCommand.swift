@@ -1,4 +1,4 @@
-public import Raft
+package import Raft
 
 /// The magic prefix of an application's commands and outputs; never the start of valid CBOR.
 enum Envelope {
@@ -76,7 +76,7 @@ enum Envelope {
 ///     repair    FE 52 41 FE · u8 16 · i64 time · CBOR of an `AgendaRepair`
 ///     messages  FE 52 41 FE · u8 17 · i64 time · a `DeliveryEntry`
 ///     effects   FE 52 41 FE · u8 18 · i64 time · an `EffectRecord.Part`
-public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
+package struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     enum Content {
         /// As the state machine wrote it before it became an application.
         case bare(Command)
@@ -89,21 +89,21 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     }
 
     let content: Content
-    public let requiredVersion: UInt32
+    package let requiredVersion: UInt32
 
     init(_ content: Content, requiredVersion: UInt32) {
         self.content = content
         self.requiredVersion = requiredVersion
     }
 
-    public var isCertainlyDecodable: Bool {
+    package var isCertainlyDecodable: Bool {
         switch content {
         case .bare(let command), .command(let command, _, _): command.isCertainlyDecodable
         case .upkeep, .repair, .messages, .effects: true
         }
     }
 
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch content {
         case .bare(let command): command.encode(into: &bytes)
         case .command(let command, let time, let caller):
@@ -128,7 +128,7 @@ public struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
         }
     }
 
-    public init(decoding bytes: ArraySlice<UInt8>) throws {
+    package init(decoding bytes: ArraySlice<UInt8>) throws {
         requiredVersion = 0
         guard case (let kind, var rest)? = try Envelope.open(bytes) else {
             content = .bare(try Command(decoding: bytes))

@@ -1,11 +1,11 @@
-public import Raft
+internal import Raft
 
 /// The result of an entry of a ``HostedApplication``.
-public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
+package struct HostedOutput<Output: Sendable>: Sendable {
     // Not one generic enumeration, because each use of its cases would look up their types.
     let content: OutputContent
     /// Nil unless the entry was a command of the program.
-    private let value: Output?
+    let value: Output?
 
     @inline(__always)
     init(_ value: Output, caller: String?) {
@@ -31,30 +31,27 @@ public struct HostedOutput<Output: ReplicatedOutput>: ReplicatedOutput {
         guard let value else { throw Envelope.foreignSession }
         return value
     }
+}
 
-    public func encode(into bytes: inout [UInt8]) {
-        switch content {
-        case .bare: break
-        case .output(let caller): Envelope.beginOutput(for: caller, in: &bytes)
-        case .upkeep, .acknowledgement: Envelope.begin(.upkeep, in: &bytes)
+extension HostedOutput: ComposedOutput {
+    package static var codec: Any? {
+        guard let own = OutputCodec<Output>.found else { return nil }
+        return OutputCodec<Self> { output, bytes in
+            switch output.content {
+            case .bare: break
+            case .output(let caller): Envelope.beginOutput(for: caller, in: &bytes)
+            case .upkeep, .acknowledgement: Envelope.begin(.upkeep, in: &bytes)
+            }
+            if let value = output.value { own.append(value, &bytes) }
+        } decode: { bytes in
+            switch try Envelope.open(bytes) {
+            case nil: return Self(bare: try own.decode(bytes))
+            case (.upkeep, _)?, (.repair, _)?, (.messages, _)?, (.effects, _)?: return .upkeep
+            case (.command, var rest)?:
+                let caller = try Envelope.caller(from: &rest)
+                return Self(try own.decode(rest.rest), caller: caller)
+            }
         }
-        value?.encode(into: &bytes)
-    }
-
-    public init(decoding bytes: ArraySlice<UInt8>) throws {
-        switch try Envelope.open(bytes) {
-        case nil: self.init(bare: try Output(decoding: bytes))
-        case (.upkeep, _)?, (.repair, _)?, (.messages, _)?, (.effects, _)?: self = .upkeep
-        case (.command, var rest)?:
-            let caller = try Envelope.caller(from: &rest)
-            self.init(try Output(decoding: rest.rest), caller: caller)
-        }
-    }
-
-    @_documentation(visibility: internal)
-    public var outputHooks: OutputHooks? {
-        guard let value else { return OutputHooks(programValue: ()) }
-        return value.outputHooks ?? OutputHooks(programValue: value)
     }
 }
 

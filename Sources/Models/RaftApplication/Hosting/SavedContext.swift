@@ -12,7 +12,7 @@ internal import Raft
 ///     "RAFTAPP1" · u64 length · CBOR of the `Agenda`
 ///
 /// Earlier snapshots have their keys in that empty part, as ``NamedKeys``, and their timers and effects in the agenda.
-enum SavedContext<Machine: Application> {
+enum SavedContext<Machine: ReplicatedApplication> {
     private struct Agenda: Codable {
         var time: Int64
         var timers: [TimerTable<Machine.Timer>.Record]

@@ -26,7 +26,7 @@ package struct StateSize: Equatable, Sendable {
     }
 }
 
-extension ApplicationNode {
+extension ApplicationEngine {
     /// As of the last ``measureState()``.
     package var stateSize: StateSize? { measurement.withLock { $0.size } }
 
@@ -35,7 +35,7 @@ extension ApplicationNode {
         // Requests must not pile up behind a state machine that hangs.
         let wasPending = measurement.withLock { exchange(&$0.isPending, with: true) }
         guard !wasPending else { return }
-        raft.look(after: .zero) { [measurement] machine, _ in
+        raft.readState(after: .zero) { [measurement] machine, _ in
             let size = machine.size
             measurement.withLock { $0 = StateMeasurement(size: size) }
         } failure: { [measurement] _ in

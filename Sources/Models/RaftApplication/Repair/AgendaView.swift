@@ -2,7 +2,7 @@ package import Raft
 
 /// The time, timers and effects of a leader at one moment, for an operator. A copy, so that commands need not wait while it
 /// is searched.
-package struct AgendaView<Machine: Application>: Sendable {
+package struct AgendaView<Machine: ReplicatedApplication>: Sendable {
     package enum Order: Sendable {
         case dropEffect(String)
         case dropTimer(String)
@@ -15,7 +15,7 @@ package struct AgendaView<Machine: Application>: Sendable {
     }
     private typealias Entry = HostedCommand<Machine.Command>
 
-    let node: ApplicationNode<Machine>
+    let node: ApplicationEngine<Machine>
     fileprivate let term: Term
     let context: ApplicationContext<Machine>
 
@@ -105,18 +105,18 @@ package struct AgendaView<Machine: Application>: Sendable {
     static func refusal(_ text: String) -> RaftError { RaftError(.invalidConfiguration, text) }
 }
 
-extension ApplicationNode {
+extension ApplicationEngine {
     /// Fails unless this node leads.
     ///
     /// - Parameter done: called on the state machine's thread, or on any after an error.
     package func viewAgenda(
         timeout: Duration?, _ done: @escaping @Sendable (Result<AgendaView<Machine>, RaftError>) -> Void
     ) {
-        let status = status
+        let status = raft.status
         guard status.role == .leader else {
             return done(.failure(RaftError(.notLeader, "node \(status.id) does not lead", leader: status.leader)))
         }
-        raft.lookWithIndex(.linearizable, timeout: timeout) { [self] machine, _ in
+        raft.readStateWithIndex(.linearizable, timeout: timeout) { [self] machine, _ in
             _ = clock.read(after: (machine.context.now, status.currentTerm))
             done(.success(AgendaView(node: self, term: status.currentTerm, context: machine.context)))
         } failure: {

@@ -11,7 +11,7 @@ struct TimerHolds: Codable, Equatable, Sendable {
 
     var isEmpty: Bool { keys.isEmpty && names.isEmpty && full == nil }
 
-    func contains<Machine: Application>(_ timer: Machine.Timer, of _: Machine.Type) -> Bool {
+    func contains<Machine: ReplicatedApplication>(_ timer: Machine.Timer, of _: Machine.Type) -> Bool {
         if let full, let actor = Machine.actorHooks?.timer(timer).address, full.contains(actor) { return true }
         guard !keys.isEmpty || !names.isEmpty else { return false }
         let subject = TrapSubject(timer: timer, of: Machine.self)

@@ -4,7 +4,7 @@ package import Raft
 
 extension TrapSubject {
     /// Its key and its family decide which timers an entry fires. So they come from the encoded form, which all releases share.
-    init<Machine: Application>(timer: Machine.Timer, of _: Machine.Type) {
+    init<Machine: ReplicatedApplication>(timer: Machine.Timer, of _: Machine.Type) {
         let id = ShownValue(timer).id
         let own = Machine.actorHooks?.timer(timer)
         let value: any Encodable = own?.value ?? timer
@@ -15,7 +15,9 @@ extension TrapSubject {
     }
 
     /// Also stands for `limits(of:)` and `gaveUp` of that effect.
-    init<Machine: Application>(effect: Machine.Effect, _ id: EffectID, of _: Machine.Type, in function: String? = nil) {
+    init<Machine: ReplicatedApplication>(
+        effect: Machine.Effect, _ id: EffectID, of _: Machine.Type, in function: String? = nil
+    ) {
         let own = Machine.actorHooks?.effect(effect)
         let value: any Encodable = own?.value ?? effect
         let name = Self.caseName(of: value)

@@ -1,6 +1,6 @@
 internal import Raft
 
-extension Application {
+extension ReplicatedApplication {
     /// Runs the migrations up to the program's version, and returns what is wrong with the result. They may change the objects
     /// of this state, so it must not be used afterwards.
     func faultOfMigrations(after version: UInt32, _ settings: Configuration) -> String? {

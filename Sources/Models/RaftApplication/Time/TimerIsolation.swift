@@ -5,7 +5,7 @@ internal import Raft
 /// A faulty actor may fire other timers, draw more random numbers or request more effects on one replica than on another. So
 /// neither the random numbers of an actor nor the ids of its effects may depend on what has happened earlier in the entry.
 /// Replays depend on how both are derived, so that must never change.
-struct TimerIsolation<Machine: Application> {
+struct TimerIsolation<Machine: ReplicatedApplication> {
     private let actors: ActorHooks<Machine>
     private let seed: UInt64
     /// By the owner of the timers.

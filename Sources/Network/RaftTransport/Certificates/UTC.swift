@@ -5,13 +5,6 @@ internal import RaftPlatform
 package enum UTC {
     package static var now: Int64 { Int64(time(nil)) }
 
-    /// The wall clock in nanoseconds since 1970.
-    package static var nanoseconds: Int64 {
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        return Int64(clamping: Int128(time.tv_sec) * 1_000_000_000 + Int128(time.tv_nsec))
-    }
-
     /// Formats a time as ISO 8601, such as `2026-11-29T22:30:00Z`.
     package static func text(_ seconds: Int64) -> String {
         var moment = time_t(seconds)

@@ -1,4 +1,5 @@
 internal import NIOCore
+internal import Raft
 
 /// Tells the handlers of another protocol that the client's certificate expires soon. They should ask it to make its next
 /// calls on a new connection, and go on serving this one.
@@ -24,7 +25,7 @@ final class MoveTimer: @unchecked Sendable {
         channel.closeFuture.whenComplete { [self] _ in stop() }
     }
 
-    static func timeLeft(until end: Int64) -> Duration { .seconds(end) - .nanoseconds(UTC.nanoseconds) }
+    static func timeLeft(until end: Int64) -> Duration { .seconds(end) - .nanoseconds(WallClock.nanoseconds) }
 
     func stop() {
         attempt = nil

@@ -5,7 +5,8 @@ public final class ActorHost<Service: ActorService>: Sendable {
     }
 
     /// The host underneath, for its groups and their local replicas.
-    public let application: ApplicationHost<ActorGroup<Service>>
+    package let raft: RaftHost<ActorGroup<Service>>
+    private let groupHost: GroupHost<HostedApplication<ActorGroup<Service>>>
     private let names: [String]
     private let groups: [ClusterClient<ActorGroup<Service>>]
     private let inspector: ActorInspector<Service>
@@ -14,18 +15,22 @@ public final class ActorHost<Service: ActorService>: Sendable {
     /// Ends with the first handler.
     private let withoutHandlers = AsyncStream.makeStream(of: Void.self)
 
-    init(_ application: ApplicationHost<ActorGroup<Service>>, _ layout: GroupLayout) {
-        self.application = application
+    init(
+        _ raft: RaftHost<ActorGroup<Service>>, on groupHost: GroupHost<HostedApplication<ActorGroup<Service>>>,
+        _ layout: GroupLayout
+    ) {
+        self.raft = raft
+        self.groupHost = groupHost
         names = layout.names
-        groups = names.map(application.client)
-        inspector = ActorInspector(layout) { [router = application.raft.client.client] in router }
+        groups = names.map(raft.client(of:))
+        inspector = ActorInspector(layout) { [router = raft.client.client] in router }
     }
 
     /// The id of this host.
-    public var id: NodeID { application.id }
+    public var id: NodeID { raft.id }
 
     /// Counts of this host's groups.
-    public var status: HostStatus { application.raft.status }
+    public var status: HostStatus { raft.status }
 
     /// Returns a reference to an actor on any host. Its calls need no permission, and have no caller.
     public func actor<Target>(_ type: Target.Type, _ id: String) -> ActorReference<Service, Target> {
@@ -48,7 +53,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
     ///
     /// - Throws: `RaftError.Code.deadlineExceeded` with what it was waiting for.
     public func untilReady(within timeout: Duration = .seconds(60)) async throws(RaftError) {
-        try await application.raft.wait { application.raft.host.awaitLayout(within: timeout, $0) }
+        try await raft.wait { groupHost.awaitLayout(within: timeout, $0) }
     }
 
     /// Sets what does the effects of one kind of actor. Call it on every host; until then these effects wait.
@@ -69,14 +74,14 @@ public final class ActorHost<Service: ActorService>: Sendable {
         }
         handlers.withLock { $0[type.kind] = handler }
         withoutHandlers.continuation.finish()
-        application.resumeEffects()
+        raft.applications.resumeEffects()
     }
 
     /// Takes the messages of the groups that this host leads to their receivers. Returns when the task is cancelled.
     func deliverMessages(seed: UInt64) async {
         let network = RoutedDeliveryNetwork()
-        application.setTransport(
-            BatchRouter(on: application.raft.host, groups: names, network, seed: seed))
+        raft.applications.setTransport(
+            BatchRouter(on: groupHost, groups: names, network, seed: seed))
         await network.run(with: groups.map(\.router))
     }
 
@@ -89,7 +94,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
         let refusal: @Sendable (ActorGroup<Service>.Effect) -> RaftError? = { [handlers] effect in
             handlers.withLock { $0[effect.kind] == nil } ? Self.missingHandler(of: effect.kind) : nil
         }
-        try await application.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, refusal: refusal) {
+        try await raft.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, refusal: refusal) {
             [handlers] _, effect, id, attempt in
             guard let handler = handlers.withLock({ $0[effect.kind] }) else {
                 throw Self.missingHandler(of: effect.kind)

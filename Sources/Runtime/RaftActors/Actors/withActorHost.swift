@@ -37,7 +37,7 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
 
 package func withActorHost<Service: ActorService, Value: Sendable>(
     _ service: Service.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration,
-    on platform: some HostPlatform<ApplicationNode<ActorGroup<Service>>>, logger: Logger,
+    on platform: some HostPlatform<ApplicationEngine<ActorGroup<Service>>>, logger: Logger,
     observer: @escaping @Sendable (_ group: String) -> (any ActorObserver)? = { _ in nil },
     _ body: @escaping @Sendable (ActorHost<Service>) async throws -> Value
 ) async throws -> Value {
@@ -45,32 +45,45 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     var configuration = configuration
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
-    return try await withApplicationHost(
-        settings, configuration, on: platform, clients, logger,
-        httpCalls: JSONCallTable(service, groups: layout.names, logger: logger),
-        application: { name in
-            if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
-            return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))
-        },
-        { application in
+    let httpCalls = JSONCallTable(service, groups: layout.names, logger: logger)
+    let server = try await GroupServer.open(settings, configuration, on: platform, logger: logger, rules: clients) {
+        name in
+        if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
+        return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))
+    }
+    let raft = RaftHost(server)
+    let http = ActorHTTPServer(server, httpCalls)
+    return try await run(server, raft) {
+        try await withThrowingDiscardingTaskGroup { tasks in
+            if let http { tasks.addTask(executorPreference: http.makeExecutor()) { await http.run() } }
+            defer { http?.stop() }
             do { try GenerationGuard(settings).noteStart() } catch {
                 logger.notice("a loss of \(settings.directory) will not be noticed: \(error)")
             }
-            let host = ActorHost(application, layout)
-            return try await withThrowingTaskGroup(of: Value?.self) { group in
-                group.addTask { .some(try await body(host)) }
-                group.addTask {
-                    try await host.performEffects(
-                        maximumConcurrent: settings.maximumEffectCount, timeout: settings.effectTimeout)
-                    return .none
-                }
-                group.addTask {
-                    await host.deliverMessages(seed: settings.system.randomNumber())
-                    return .none
-                }
-                defer { group.cancelAll() }
-                for try await case let value? in group { return value }
-                throw CancellationError()
+            return try await ActorHost(raft, on: server.host, layout).run(settings, body)
+        }
+    }
+}
+
+extension ActorHost {
+    /// Runs `body` beside the effects and the delivery of messages.
+    fileprivate func run<Value: Sendable>(
+        _ settings: ProcessSettings, _ body: @escaping @Sendable (ActorHost) async throws -> Value
+    ) async throws -> Value {
+        try await withThrowingTaskGroup(of: Value?.self) { group in
+            group.addTask { .some(try await body(self)) }
+            group.addTask {
+                try await self.performEffects(
+                    maximumConcurrent: settings.maximumEffectCount, timeout: settings.effectTimeout)
+                return .none
             }
-        })
+            group.addTask {
+                await self.deliverMessages(seed: settings.system.randomNumber())
+                return .none
+            }
+            defer { group.cancelAll() }
+            for try await case let value? in group { return value }
+            throw CancellationError()
+        }
+    }
 }

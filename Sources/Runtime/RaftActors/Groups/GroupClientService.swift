@@ -1,10 +1,10 @@
 /// Passes commands and queries to the replicas of a host, and tells callers where the other groups are. Across a
 /// broken link, it relays their calls by ``RelayRules``.
-package final class GroupClientService<Node: HostedNode>: Sendable {
-    private let host: GroupHost<Node.Replicated>
-    private let replicas: LocalReplicas<Node>
-    private let forClients, forHosts: MachineService<Node.Served>
-    private let searches: GroupSearches<Node.Replicated>
+package final class GroupClientService<Engine: ServingEngine>: Sendable {
+    private let host: GroupHost<Engine.Replicated>
+    private let replicas: LocalReplicas<Engine>
+    private let forClients, forHosts: MachineService<Engine.Served>
+    private let searches: GroupSearches<Engine.Replicated>
     private let calls: HostCalls
     /// Relays waits for a change, which could otherwise use up the calls that one connection may have in flight.
     private let waits: HostCalls
@@ -12,7 +12,7 @@ package final class GroupClientService<Node: HostedNode>: Sendable {
     private let exporter: ActorExporter?
 
     package init(
-        _ host: GroupHost<Node.Replicated>, _ replicas: LocalReplicas<Node>, _ rules: ClientRules<Node.Served>,
+        _ host: GroupHost<Engine.Replicated>, _ replicas: LocalReplicas<Engine>, _ rules: ClientRules<Engine.Served>,
         calls: HostCalls, waits: HostCalls, callers: CallerCheck, audit: AuditLog, timers: any Loop,
         exporter: ActorExporter? = nil,
         monitor: CallMonitor? = nil
@@ -25,9 +25,9 @@ package final class GroupClientService<Node: HostedNode>: Sendable {
         self.exporter = exporter
         searches = GroupSearches(host)
         let pressure = host.memoryPressure
-        func service(isForHosts: Bool) -> MachineService<Node.Served> {
+        func service(isForHosts: Bool) -> MachineService<Engine.Served> {
             MachineService(rules, audit: audit, timers: timers, monitor: monitor, isForHosts: isForHosts) {
-                $0.memoryScreen(pressure, on: Node.self)
+                $0.memoryScreen(pressure, on: Engine.self)
             }
         }
         forClients = service(isForHosts: false)
@@ -129,7 +129,7 @@ package final class GroupClientService<Node: HostedNode>: Sendable {
         }
     }
 
-    private func serve(_ admitted: GroupCall, on node: Node, loop: any Loop) {
+    private func serve(_ admitted: GroupCall, on node: Engine, loop: any Loop) {
         let call = admitted.call
         if call.method.id == ClientMethods.inspectActors.id { return inspect(admitted, on: node, loop: loop) }
         guard admitted.isDelivery else {
@@ -141,7 +141,7 @@ package final class GroupClientService<Node: HostedNode>: Sendable {
         DeliverRequest.serve(call, call.request, to: receiver, on: loop)
     }
 
-    private func inspect(_ admitted: GroupCall, on node: Node, loop: any Loop) {
+    private func inspect(_ admitted: GroupCall, on node: Engine, loop: any Loop) {
         let own = MachineCall(
             call: admitted.call, node: node, group: admitted.request.group, service: service(for: admitted), loop: loop)
         let exporter = admitted.isForHost ? nil : exporter
@@ -178,5 +178,7 @@ package final class GroupClientService<Node: HostedNode>: Sendable {
         RelayRules(host: host.id, relayCount: call.request.relayCount)
     }
 
-    private func service(for call: GroupCall) -> MachineService<Node.Served> { call.isForHost ? forHosts : forClients }
+    private func service(for call: GroupCall) -> MachineService<Engine.Served> {
+        call.isForHost ? forHosts : forClients
+    }
 }

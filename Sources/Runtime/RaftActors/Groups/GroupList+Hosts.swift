@@ -2,7 +2,7 @@ extension GroupList {
     private static let pageCount = 4000
 
     /// What a host says about itself, and about the replicas whose names follow `after`.
-    package init<Node>(of host: GroupHost<Node.Replicated>, _ nodes: LocalReplicas<Node>, after: String) {
+    package init<Engine>(of host: GroupHost<Engine.Replicated>, _ nodes: LocalReplicas<Engine>, after: String) {
         let groups = host.allGroups
         let failures = host.failures
         let status = host.status

@@ -3,19 +3,19 @@ internal import RaftStorage
 /// The assembly of a host: a ``GroupHost``, its safeguards, and its services for clients and other hosts.
 ///
 /// It has no socket, thread or clock of its own. A ``HostPlatform`` supplies those, so the simulator runs it unchanged.
-package final class GroupServer<Node: HostedNode>: Sendable {
-    package typealias Machine = Node.Replicated
+package final class GroupServer<Engine: ServingEngine>: Sendable {
+    package typealias Machine = Engine.Replicated
 
     package let host: GroupHost<Machine>
-    package let replicas: LocalReplicas<Node>
+    package let replicas: LocalReplicas<Engine>
     package let backups: HostBackupService<Machine>
     /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
     let failures: AsyncStream<RaftError>
     let resources: any HostResources
     let callMonitor: CallMonitor?
-    private let clients: GroupClientService<Node>
+    private let clients: GroupClientService<Engine>
     /// Nil unless the host runs actors.
-    private let memory: MemoryMonitor<Node>?
+    private let memory: MemoryMonitor<Engine>?
     private let hooks: HostHooks<Machine>
     private let replays: HostReplayChecks
     /// For the rare calls to other hosts.
@@ -31,16 +31,16 @@ package final class GroupServer<Node: HostedNode>: Sendable {
 
     /// Opens everything, and starts nothing yet. After an error nothing is left open.
     static func open(
-        _ settings: ProcessSettings, _ configuration: HostConfiguration, on platform: some HostPlatform<Node>,
-        logger: Logger, rules: ClientRules<Node.Served>,
-        machine: @escaping @Sendable (_ group: String) throws -> sending Machine
+        _ settings: ProcessSettings, _ configuration: HostConfiguration, on platform: some HostPlatform<Engine>,
+        logger: Logger, rules: ClientRules<Engine.Served>,
+        machine: @escaping @Sendable (_ group: String) throws -> sending Engine.Served
     ) async throws(RaftError) -> GroupServer {
         try rules.validate()
         try configuration.validate()
         try settings.checkForHost()
         guard settings.backup == nil || Machine.makesSnapshots else {
             throw RaftError(
-                .invalidConfiguration, "backups need snapshots, and \(Machine.self) makes none; make it Codable")
+                .invalidConfiguration, "backups need snapshots, and \(Engine.Served.self) makes none; make it Codable")
         }
         var configuration = configuration
         configuration.rejoins = settings.rejoins
@@ -51,7 +51,9 @@ package final class GroupServer<Node: HostedNode>: Sendable {
             do throws(RaftError) {
                 let resources = try await platform.open(settings, logger: logger, prepare: rejoiner.prepare)
                 opened = resources
-                let server = try GroupServer(configuration, resources, rules: rules, machine: machine)
+                let server = try GroupServer(configuration, resources, rules: rules) {
+                    Engine.replicating(try machine($0))
+                }
                 platform.assembled(server)
                 try await server.checkRelease()
                 return server
@@ -73,7 +75,7 @@ package final class GroupServer<Node: HostedNode>: Sendable {
     }
 
     private init(
-        _ configuration: HostConfiguration, _ resources: any HostResources, rules: ClientRules<Node.Served>,
+        _ configuration: HostConfiguration, _ resources: any HostResources, rules: ClientRules<Engine.Served>,
         machine: @escaping @Sendable (_ group: String) throws -> sending Machine
     ) throws(RaftError) {
         let services = resources.services
@@ -104,8 +106,9 @@ package final class GroupServer<Node: HostedNode>: Sendable {
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
             configuration.environment.messageReaders = readers.withLock { $0 }
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
-            return try Node.make(
-                configuration, on: plan.loop, settings.system, logger: plan.logger, makeNode: plan.makeNode)
+            return try Engine(
+                configuration, on: plan.loop, wallClock: settings.system.wallClock, logger: plan.logger,
+                makeNode: plan.makeNode)
         }
         memory =
             configuration.layout == nil
@@ -131,7 +134,7 @@ package final class GroupServer<Node: HostedNode>: Sendable {
     /// Closes the log if the program does not fit its data, or the programs of the other hosts.
     private func checkRelease() async throws(RaftError) {
         let logger = services.logger
-        var check = ReleaseCheck(of: Node.self, initial: nil, services.settings) { logger.warning("\($0)") }
+        var check = ReleaseCheck(of: Engine.self, initial: nil, services.settings) { logger.warning("\($0)") }
         // A host must be able to start again, whatever runs beside it. The settings of a drill may list the hosts of production.
         let asksOthers = check.isNewProgram && !host.generation.isDrill
         let listed = services.settings.hosts.filter { $0.key != host.id }
@@ -255,7 +258,7 @@ package final class GroupServer<Node: HostedNode>: Sendable {
     /// Hands the leaderships over, and closes everything. The directory can then be opened again.
     func close() async {
         services.stopTasks()
-        if Node.Served.self is any Application.Type {
+        if Engine.Served.self is any ReplicatedApplication.Type {
             await resources.wait { made in host.makeLastSnapshots { made(()) } }
         }
         await resources.wait { stopped in host.stop { stopped(()) } }

@@ -1,16 +1,16 @@
 /// Implements the methods of Protos/admin.proto for a host of many groups.
-final class GroupService<Node: HostedNode>: Sendable {
-    typealias Machine = Node.Replicated
+final class GroupService<Engine: ServingEngine>: Sendable {
+    typealias Machine = Engine.Replicated
 
     private let host: GroupHost<Machine>
-    private let replicas: LocalReplicas<Node>
-    private let clients: GroupClientService<Node>
+    private let replicas: LocalReplicas<Engine>
+    private let clients: GroupClientService<Engine>
     private let shared: SharedServices
     /// The readers of the replicas whose snapshots are being saved.
     private let readers = Locked<[String: (node: ObjectIdentifier, reads: SnapshotReads)]>([:])
 
     init(
-        _ host: GroupHost<Machine>, _ replicas: LocalReplicas<Node>, _ clients: GroupClientService<Node>,
+        _ host: GroupHost<Machine>, _ replicas: LocalReplicas<Engine>, _ clients: GroupClientService<Engine>,
         _ shared: SharedServices
     ) {
         (self.host, self.replicas, self.clients, self.shared) = (host, replicas, clients, shared)

@@ -146,7 +146,8 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
                 reply(.failure(RPCStatus(RaftError(error, or: .storage))))
             }
         }
-        group.node.look(.linearizable, timeout: host.template.electionTimeout.upperBound * 5, forClient: true) { _ in
+        group.node.readState(.linearizable, timeout: host.template.electionTimeout.upperBound * 5, forClient: true) {
+            _ in
             group.node.triggerSnapshot { built in group.reads.post(Block { begin(built) }) }
         } failure: {
             reply(.failure(RPCStatus($0)))

@@ -1,9 +1,9 @@
 /// Connects the program on a host to all hosts: to its own directly, and to the others as their peer.
 ///
 /// Its endpoints are ids, because the host knows better than a group's configuration where the others are.
-struct HostConnector<Node: HostedNode>: Connector {
+struct HostConnector<Engine: ServingEngine>: Connector {
     /// Weak, because a program may keep a client after its host has stopped.
-    weak let server: GroupServer<Node>?
+    weak let server: GroupServer<Engine>?
     /// The method that carries all calls.
     let carrier: Method
 

@@ -1,8 +1,8 @@
 package import RaftStorage
 
 /// The place where a ``GroupServer`` runs: a real process, or the simulator.
-package protocol HostPlatform<Node>: Sendable {
-    associatedtype Node: HostedNode
+package protocol HostPlatform<Engine>: Sendable {
+    associatedtype Engine: ServingEngine
     typealias MakeStandIn =
         @Sendable (any HostNetwork, any Loop, _ agreed: @escaping @Sendable () -> Void) -> DamagedHost
 
@@ -18,7 +18,7 @@ package protocol HostPlatform<Node>: Sendable {
     ) async throws(RaftError) -> Bool
 
     /// Hears of the host before its program is checked.
-    func assembled(_ server: GroupServer<Node>)
+    func assembled(_ server: GroupServer<Engine>)
 }
 
 /// The loops, the files and the network from which a ``GroupServer`` is assembled.

@@ -1,10 +1,10 @@
 internal import RaftStorage
 
 /// The replicas of a host beneath ``SharedServices``.
-struct HostStore<Node: HostedNode>: ServedStore {
-    let host: GroupHost<Node.Replicated>
-    let replicas: LocalReplicas<Node>
-    let memory: MemoryMonitor<Node>?
+struct HostStore<Engine: ServingEngine>: ServedStore {
+    let host: GroupHost<Engine.Replicated>
+    let replicas: LocalReplicas<Engine>
+    let memory: MemoryMonitor<Engine>?
     let disk: any Loop
     let backups: (any BackupOrigin)?
 

@@ -1,28 +1,35 @@
 /// Makes the nodes of a host's replicas, and finds them by the names of their groups. Safe to use on any thread.
-package final class LocalReplicas<Node: HostedNode>: ReplicaOwner {
+package final class LocalReplicas<Engine: ServingEngine>: ReplicaOwner {
+    struct Replica {
+        let node: Engine
+        let programNode: RaftNode<Engine.Served>
+        /// Each replica has its own loop for its clients' calls, so that a program's code that hangs there stops no other group.
+        let clientLoop: any Loop
+    }
+
     /// Hears of each node once it can be found.
-    let onNew = LockedFunction<(name: String, node: Node)>()
-    private let nodes = Locked<[String: (node: Node, clientLoop: any Loop)]>([:])
+    let onNew = LockedFunction<(name: String, node: Engine)>()
+    private let nodes = Locked<[String: Replica]>([:])
     private let makeClientLoop: @Sendable () -> any Loop
-    private let make: @Sendable (ReplicaPlan<Node.Replicated>) throws(RaftError) -> Node
+    private let make: @Sendable (ReplicaPlan<Engine.Replicated>) throws(RaftError) -> Engine
 
     package init(
         makeClientLoop: @escaping @Sendable () -> any Loop,
-        makeNode: @escaping @Sendable (ReplicaPlan<Node.Replicated>) throws(RaftError) -> Node
+        makeNode: @escaping @Sendable (ReplicaPlan<Engine.Replicated>) throws(RaftError) -> Engine
     ) {
         self.makeClientLoop = makeClientLoop
         make = makeNode
     }
 
-    package subscript(name: String) -> Node? { serving(name)?.node }
-    var all: [String: Node] { nodes.withLock { $0.mapValues(\.node) } }
+    package subscript(name: String) -> Engine? { serving(name)?.node }
+    var all: [String: Engine] { nodes.withLock { $0.mapValues(\.node) } }
 
-    /// Each replica has its own loop for its clients' calls, so that a program's code that hangs there stops no other group.
-    func serving(_ name: String) -> (node: Node, clientLoop: any Loop)? { nodes.withLock { $0[name] } }
+    func serving(_ name: String) -> Replica? { nodes.withLock { $0[name] } }
 
-    package func makeNode(_ plan: ReplicaPlan<Node.Replicated>) throws(RaftError) -> RaftNode<Node.Replicated> {
+    package func makeNode(_ plan: ReplicaPlan<Engine.Replicated>) throws(RaftError) -> RaftNode<Engine.Replicated> {
         let node = try make(plan)
-        nodes.withLock { $0[plan.name] = (node, makeClientLoop()) }
+        let replica = Replica(node: node, programNode: node.makeProgramNode(), clientLoop: makeClientLoop())
+        nodes.withLock { $0[plan.name] = replica }
         onNew((plan.name, node))
         return node.raft
     }

@@ -3,9 +3,10 @@
 
 extension MachineCall {
     /// Nil while all hosts of the group have enough memory.
-    func memoryScreen<Node: HostedNode>(_ pressure: MemoryPressure, on _: Node.Type) -> CommandScreen<Machine>?
-    where Node.Served == Machine {
-        guard pressure.isAnyHostShort, let node = node as? Node, let shortage = pressure.shortage(among: node.memberIDs)
+    func memoryScreen<Engine: ServingEngine>(_ pressure: MemoryPressure, on _: Engine.Type) -> CommandScreen<Machine>?
+    where Engine.Served == Machine {
+        guard pressure.isAnyHostShort, let node = node as? Engine,
+            let shortage = pressure.shortage(among: node.memberIDs)
         else { return nil }
         return { [caller, call] commands, sessions, completion in
             node.findDemands(of: commands, in: sessions, for: caller, timeout: call.timeout) { demands in
@@ -28,6 +29,6 @@ extension MemoryPressure.Shortage {
     }
 }
 
-extension ServingNode {
+extension ServingEngine {
     fileprivate var memberIDs: [NodeID] { raft.withStatus { $0.configuration?.members.map(\.id) ?? [] } }
 }

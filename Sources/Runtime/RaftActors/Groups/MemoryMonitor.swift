@@ -2,7 +2,7 @@
 ///
 /// It measures four times a second. While a group refuses messages, it also refuses those of `host.actor`, a repetition
 /// of an applied message still gets its reply, and each batch of messages costs a linearizable read.
-final class MemoryMonitor<Node: HostedNode>: Sendable {
+final class MemoryMonitor<Engine: ServingEngine>: Sendable {
     private struct State {
         /// Nil where the system does not tell.
         var use: MemoryUse?
@@ -10,7 +10,7 @@ final class MemoryMonitor<Node: HostedNode>: Sendable {
         var isTrimming = false
     }
 
-    private let replicas: LocalReplicas<Node>
+    private let replicas: LocalReplicas<Engine>
     private let pressure: MemoryPressure
     private let chosenLimit: Int?
     private let logger: Logger
@@ -18,7 +18,7 @@ final class MemoryMonitor<Node: HostedNode>: Sendable {
     private let state: Locked<State>
 
     init(
-        _ replicas: LocalReplicas<Node>, _ pressure: MemoryPressure, _ system: ProcessSystem, chosenLimit: Int?,
+        _ replicas: LocalReplicas<Engine>, _ pressure: MemoryPressure, _ system: ProcessSystem, chosenLimit: Int?,
         logger: Logger
     ) {
         self.replicas = replicas

@@ -1,9 +1,12 @@
-/// A process's replicas of many Raft groups: see ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``.
+/// A process's replicas of many Raft groups: see ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:machine:_:)``.
 ///
 /// Any host can create, move and delete any group. After an error or a crash, the same call completes the work, here or at
 /// another host. The calls throw `RaftError.Code.deadlineExceeded` with what they were waiting for.
 public final class RaftHost<Machine: StateMachine>: Sendable {
-    let host: GroupHost<Machine>
+    let host: any AnyGroupHost
+    let replicas: any ProgramReplicas<Machine>
+    /// The `HostApplications`, once they are needed.
+    let attachment = Locked<(any AnyObject & Sendable)?>(nil)
     let client: ClusterClient<Machine>
     /// Reads the certificates again, and reopens the audit log.
     package let reload: @Sendable (_ cause: String) -> Void
@@ -12,18 +15,19 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// The calls that wait; nil once the host stops.
     private let calls = Locked<[ObjectIdentifier: HostCall]?>([:])
 
-    init<Node>(_ server: GroupServer<Node>) where Node.Replicated == Machine {
+    init(_ server: GroupServer<some ServingEngine<Machine>>) {
         host = server.host
+        replicas = server.replicas
         reload = { [weak server] in server?.reload($0) }
         undeclaredMethods = { [weak server] in server?.resources.shared?.undeclaredMethods }
         client = ClusterClient(
-            tracer: host.template.tracer?.callTracer, connect: server.routers(over: HostMethods.inGroup))
+            tracer: server.host.template.tracer?.callTracer, connect: server.routers(over: HostMethods.inGroup))
     }
 
     /// The id of this host, which is that of its node in every group.
     public var id: NodeID { host.id }
     /// The groups of which this host runs a replica, in no order.
-    public var groupNames: [String] { Array(host.allGroups.keys) }
+    public var groupNames: [String] { host.groupNames }
     /// Counts of the groups.
     public var status: HostStatus { host.status }
 
@@ -37,21 +41,23 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     /// a change. If the wall clocks jump, a quiescent group with a timer adopts the new time within 30 s. In a group
     /// without a timer, the next command still gets the time from before the jump.
     ///
+    /// Replicas compare their states only while their group is awake, so a quiescent group is compared at its next call.
+    ///
     /// - Throws: `RaftError.Code.unknownNode` if there is none, or why its state machine could not be made.
     public func group(_ name: String) throws(RaftError) -> RaftNode<Machine> {
-        guard let node = host.group(name)?.node else { throw absence(of: name) }
+        guard let node = replicas.programNode(of: name) else { throw absence(of: name) }
         return node
     }
 
     /// Returns a client for a group on any host. It needs no certificate of its own, and ends with the host.
     ///
-    /// It may send every command, and every query whose type the `ClientRules` name.
+    /// Its commands have no caller. It may send every command, and every query whose type the `ClientRules` name.
     ///
     /// It does not matter what the rule for a query returns. So `clients.allow(Q.self) { _, _ in false }` allows a
     /// query for hosts alone.
     public func client(of name: String) -> ClusterClient<Machine> { client.group(name) }
 
-    func absence(of name: String) -> RaftError {
+    private func absence(of name: String) -> RaftError {
         host.failures[name]
             ?? RaftError(
                 .unknownNode, "host \(id) has no replica of group \(name); `raft group list` shows where the group is")
@@ -132,4 +138,27 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
             call.end(.failure(RaftError(.stopped, "host \(id) has stopped", outcome: .unknown)))
         }
     }
+}
+
+/// A ``GroupHost`` without the type that its log drives, which a program does not see.
+protocol AnyGroupHost: AnyObject, Sendable {
+    var id: NodeID { get }
+    var groupNames: [String] { get }
+    var status: HostStatus { get }
+    var failures: [String: RaftError] { get }
+    func make(_ change: GroupChange, within timeout: Duration, _ call: HostCall)
+}
+
+extension GroupHost: AnyGroupHost {
+    var groupNames: [String] { Array(allGroups.keys) }
+}
+
+/// ``LocalReplicas`` without the type of their engine.
+protocol ProgramReplicas<Served>: AnyObject, Sendable {
+    associatedtype Served: StateMachine
+    func programNode(of name: String) -> RaftNode<Served>?
+}
+
+extension LocalReplicas: ProgramReplicas {
+    func programNode(of name: String) -> RaftNode<Engine.Served>? { serving(name)?.programNode }
 }

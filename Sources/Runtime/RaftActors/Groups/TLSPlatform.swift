@@ -1,7 +1,7 @@
 package import RaftStorage
 
 /// Runs a host with threads, real files and mutual TLS.
-package struct TLSPlatform<Node: HostedNode>: HostPlatform {
+package struct TLSPlatform<Engine: ServingEngine>: HostPlatform {
     package init() {}
 
     package func open(
@@ -23,7 +23,7 @@ package struct TLSPlatform<Node: HostedNode>: HostPlatform {
         }
     }
 
-    package func assembled(_ server: GroupServer<Node>) {}
+    package func assembled(_ server: GroupServer<Engine>) {}
 }
 
 private struct TLSResources: HostResources {

@@ -29,7 +29,7 @@ public struct HostOptions: Sendable {
 ///     machine: { name in Cart() }
 /// ) { host in
 ///     try await host.create("cart-17", on: [1, 2, 3])
-///     try await host.group("cart-17").propose(.add("tea"), options: .init(forwarding: .toLeader()))
+///     try await host.group("cart-17").write(.add("tea"))
 /// }
 /// ```
 ///
@@ -46,6 +46,7 @@ public struct HostOptions: Sendable {
 ///   - tls: the certificate, its key, and the authority of the cluster.
 ///   - hosts: the addresses of this host and of others. Those that call are learned.
 ///   - options: what all groups share.
+///   - clients: the commands and queries that clients may send.
 ///   - configure: changes the settings of every group; give all hosts the same timers.
 ///   - logger: hears of the host, and the warnings of its groups.
 ///   - machine: returns the state of the named group before its first command, for each start of a replica. It must not block.
@@ -53,74 +54,33 @@ public struct HostOptions: Sendable {
 /// - Throws: what `body` throws, why the log failed, or the errors of a start as for a single node.
 public func withRaftHost<Machine: StateMachine, Value: Sendable>(
     id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
-    options: HostOptions = HostOptions(), configure: (inout Configuration) -> Void = { _ in },
-    logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
-    _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
-) async throws -> Value {
-    try await withRaftHost(
-        id: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options: options, clients: ClientRules(),
-        configure: configure, logger: logger, machine: machine, body)
-}
-
-/// Like ``withRaftHost(id:directory:listen:tls:hosts:options:configure:logger:machine:_:)``, with rules for clients.
-public func withRaftHost<Machine: StateMachine, Value: Sendable>(
-    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
-    options: HostOptions = HostOptions(), clients: ClientRules<Machine>,
+    options: HostOptions = HostOptions(), clients: ClientRules<Machine> = ClientRules(),
     configure: (inout Configuration) -> Void = { _ in },
     logger: Logger = Logger(label: "raft"), machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
     _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
 ) async throws -> Value {
-    if let refusal = Machine.refusalAsMachine { throw refusal }
     guard !(Machine.self is WitnessMachine.Type) else {
         throw RaftError(.invalidConfiguration, "a host runs no witnesses; run \(Machine.self) with withRaftNode")
     }
     let settings = try ProcessSettings(
         host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
-    let server = try await GroupServer<RaftNode<Machine>>.open(
-        settings, options.configuration, on: TLSPlatform(), logger: logger, rules: clients, machine: machine)
+    return try await withHost(Machine.servingEngine, settings, options.configuration, clients, logger, machine, body)
+}
+
+func withHost<Engine: ServingEngine<Machine>, Machine, Value: Sendable>(
+    _: Engine.Type, _ settings: ProcessSettings, _ configuration: HostConfiguration, _ clients: ClientRules<Machine>,
+    _ logger: Logger, _ machine: @escaping @Sendable (_ group: String) throws -> sending Machine,
+    _ body: @escaping @Sendable (RaftHost<Machine>) async throws -> Value
+) async throws -> Value {
+    let server = try await GroupServer<Engine>.open(
+        settings, configuration, on: TLSPlatform(), logger: logger, rules: clients, machine: machine)
     let host = RaftHost(server)
     return try await run(server, host) { try await body(host) }
 }
 
-/// Like ``withRaftHost(id:directory:listen:tls:hosts:options:clients:configure:logger:machine:_:)``, for an `Application`: a
-/// state machine with time, timers and effects.
-public func withRaftHost<Machine: Application, Value: Sendable>(
-    id: NodeID, directory: String, listen: String, tls: TLSFiles, hosts: [NodeID: String],
-    options: HostOptions = HostOptions(), clients: ClientRules<Machine> = ClientRules(),
-    configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft"),
-    application: @escaping @Sendable (_ group: String) throws -> sending Machine,
-    _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
-) async throws -> Value {
-    let settings = try ProcessSettings(
-        host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options, configure)
-    return try await withApplicationHost(
-        settings, options.configuration, on: TLSPlatform(), clients, logger, application: application, body)
-}
-
-func withApplicationHost<Machine: Application, Value: Sendable>(
-    _ settings: ProcessSettings, _ configuration: HostConfiguration,
-    on platform: some HostPlatform<ApplicationNode<Machine>>, _ clients: ClientRules<Machine>, _ logger: Logger,
-    httpCalls: JSONCallTable? = nil, application: @escaping @Sendable (_ group: String) throws -> sending Machine,
-    _ body: @escaping @Sendable (ApplicationHost<Machine>) async throws -> Value
-) async throws -> Value {
-    let server = try await GroupServer<ApplicationNode<Machine>>.open(
-        settings, configuration, on: platform, logger: logger, rules: clients
-    ) {
-        HostedApplication(try application($0))
-    }
-    let host = ApplicationHost(server)
-    let http = httpCalls.flatMap { ActorHTTPServer(server, $0) }
-    return try await run(server, host.raft) {
-        try await withThrowingDiscardingTaskGroup { tasks in
-            if let http { tasks.addTask(executorPreference: http.makeExecutor()) { await http.run() } }
-            defer { http?.stop() }
-            return try await body(host)
-        }
-    }
-}
-
-private func run<Node, Value: Sendable>(
-    _ server: GroupServer<Node>, _ host: RaftHost<Node.Replicated>, _ body: @escaping @Sendable () async throws -> Value
+/// Starts a host, runs `body`, and closes everything.
+func run<Engine, Value: Sendable>(
+    _ server: GroupServer<Engine>, _ host: RaftHost<Engine.Served>, _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
     await server.start()
     let result: Result<Value, any Error> = await withTaskGroup(of: Result<Value, any Error>?.self) { group in

@@ -33,13 +33,13 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         ProgramProcess.Served {
             try await Program.run(on: host)
         } reload: { cause in
-            host.application.raft.reload(cause)
+            host.raft.reload(cause)
         } untilReady: { timeout in
             try await host.untilReady(within: timeout)
             return "every group has a leader"
         } beginStop: {
             // When `run(on:)` is cancelled, it may close what the handlers use. Their failures then must not count.
-            host.application.endEffects()
+            host.raft.applications.endEffects()
         }
     }
 }

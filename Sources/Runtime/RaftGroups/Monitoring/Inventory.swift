@@ -167,7 +167,7 @@ actor Inventory<Machine: StateMachine>: HostActor {
     private func read(_ replica: Replica<Machine>) {
         guard let node = replica.node else { return }
         questionCount += 1
-        node.look(.linearizable, timeout: context.longestTimeout) { [self] _ in
+        node.readState(.linearizable, timeout: context.longestTimeout) { [self] _ in
             post(.readEnded(replica, hasSucceeded: true))
         } failure: { [self] _ in
             post(.readEnded(replica, hasSucceeded: false))

@@ -42,7 +42,7 @@ final class Replica<Machine: StateMachine>: @unchecked Sendable {
     var summary: ReplicaSummary { node?.withStatus { ReplicaSummary($0) } ?? ReplicaSummary() }
 
     /// Ends the rest of its group with a read.
-    func wake() { node?.look(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
+    func wake() { node?.readState(.linearizable, timeout: nil, { _ in }, failure: { _ in }) }
 }
 
 extension Sequence {

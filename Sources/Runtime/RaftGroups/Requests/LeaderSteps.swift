@@ -18,7 +18,7 @@ struct LeaderSteps<Machine: StateMachine>: HostPart {
         guard let node = replicas[name]?.node, node.withStatus({ $0.role == .leader }) else {
             return answer(.failure(notLeader(name)))
         }
-        node.look(.linearizable, timeout: context.longestTimeout) { _ in
+        node.readState(.linearizable, timeout: context.longestTimeout) { _ in
             loop.post(
                 Block {
                     let isSettled = node.withStatus {

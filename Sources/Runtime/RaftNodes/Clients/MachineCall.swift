@@ -5,14 +5,14 @@ internal import RaftTransport
 /// one.
 package final class MachineCall<Machine: StateMachine>: Sendable {
     package let call: ServerCall
-    package let node: any ServingNode<Machine>
+    package let node: any ServingEngine<Machine>
     package let group: String
     package let service: MachineService<Machine>
     package let loop: any Loop
     let observed: ObservedCall?
 
     package init(
-        call: ServerCall, node: any ServingNode<Machine>, group: String, service: MachineService<Machine>,
+        call: ServerCall, node: any ServingEngine<Machine>, group: String, service: MachineService<Machine>,
         loop: any Loop
     ) {
         self.call = call
@@ -72,7 +72,7 @@ extension RPCStatus {
     init(ending error: any Error) { self = error as? RPCStatus ?? RPCStatus(refusing: "\(error)") }
 }
 
-extension ServingNode {
+extension ServingEngine {
     package var traps: ReplicaTraps? { raft.traps }
     func check(commandBytes count: Int) throws(RPCStatus) {
         do throws(RaftError) { try raft.check(payloadBytes: count) } catch { throw RPCStatus(error) }

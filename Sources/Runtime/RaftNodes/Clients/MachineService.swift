@@ -32,7 +32,7 @@ package final class MachineService<Machine: StateMachine>: Sendable {
     /// - Parameters:
     ///   - group: empty on a single node.
     ///   - loop: decodes requests, asks the rules and encodes answers, so that neither heartbeats nor commands wait for that.
-    package func serve(_ call: ServerCall, on node: any ServingNode<Machine>, group: String = "", loop: any Loop) {
+    package func serve(_ call: ServerCall, on node: any ServingEngine<Machine>, group: String = "", loop: any Loop) {
         let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
         case ClientMethods.propose.id, ClientMethods.proposeBatch.id:
@@ -54,10 +54,10 @@ extension ClientMethods {
 
 extension ServiceTable {
     /// The methods for the clients of a single node. A witness sends them to the leader.
-    init<Node: ServingNode>(for node: Node, _ rules: ClientRules<Node.Served>, _ shared: SharedServices) {
+    init<Engine: ServingEngine>(for node: Engine, _ rules: ClientRules<Engine.Served>, _ shared: SharedServices) {
         self.init()
         guard !rules.isEmpty else {
-            let isWitness = Node.Replicated.self is WitnessMachine.Type
+            let isWitness = Engine.Replicated.self is WitnessMachine.Type
             for method in ClientMethods.ofMachines {
                 register(method) { [raft = node.raft] call in
                     let status = raft.status

@@ -20,8 +20,10 @@ public import ServiceLifecycle
 public final class RaftNodeService<Machine: StateMachine>: Service {
     /// The node, for other services. What they ask before the group runs waits for a moment.
     public var node: RaftNode<Machine> { durable.node }
-    private let durable: DurableNode<RaftNode<Machine>>
-    private let onStart: @Sendable (DurableNode<RaftNode<Machine>>) async -> Void
+    private let durable: DurableNode<Machine>
+    private let onStart: @Sendable (DurableNode<Machine>) async -> Void
+    /// What ``run()`` does besides running the node.
+    private let jobs = AsyncStream.makeStream(of: (@Sendable () async throws -> Void).self)
 
     /// Opens the directory and the listening address. Give the service to a group then: until ``run()`` has returned the
     /// directory stays open.
@@ -29,18 +31,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     /// The parameters and errors are those of `withRaftNode`.
     public convenience init(
         id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
-        configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft")
-    ) async throws(RaftError) {
-        try await self.init(
-            id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: members,
-            options: NodeOptions(),
-            configure: configure, logger: logger)
-    }
-
-    /// The same with clients, metrics or backups.
-    public convenience init(
-        id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
-        options: NodeOptions<Machine>, configure: (inout Configuration) -> Void = { _ in },
+        options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
         logger: Logger = Logger(label: "raft")
     ) async throws(RaftError) {
         let settings = try ProcessSettings(
@@ -51,10 +42,11 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     /// - Parameter onStart: called once the node runs, and cancelled when it has stopped.
     package init(
         _ settings: ProcessSettings, machine: sending Machine, _ clients: ClientRules<Machine>, logger: Logger,
-        onStart: @escaping @Sendable (DurableNode<RaftNode<Machine>>) async -> Void
+        onStart: @escaping @Sendable (DurableNode<Machine>) async -> Void
     ) async throws(RaftError) {
         durable = try await DurableNode.open(settings, machine: machine, clients, logger: logger)
         self.onStart = onStart
+        node.serviceShutdown.withLock { $0 = ServiceShutdown { try? await gracefulShutdown() } }
     }
 
     /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.
@@ -63,13 +55,33 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     public func run() async throws {
         // The end of this scope cancels it.
         async let _ = reportStart()
-        try await durable.runAsService()
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { [self] in
+                defer { jobs.continuation.finish() }
+                try await durable.runAsService()
+            }
+            for await job in jobs.stream { group.addTask { try await job() } }
+        }
     }
 
     private func reportStart() async {
         let statuses = node.statuses(awaitingCommits: false)
         // A node learns its incarnation when it has opened its log.
         if await statuses.contains(where: { $0.incarnation.rawValue != 0 }) { await onStart(durable) }
+    }
+}
+
+extension RaftNodeService where Machine: ReplicatedApplication {
+    /// Makes ``run()`` do the application's effects with this closure. Call it once, on every member.
+    ///
+    /// The parameters are those of the node's `performEffects`, whose errors ``run()`` throws.
+    public func onEffect(
+        maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),
+        _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
+    ) {
+        jobs.continuation.yield { [node] in
+            try await node.performEffects(maximumConcurrent: maximumConcurrent, timeout: timeout, perform)
+        }
     }
 }
 
@@ -92,7 +104,7 @@ extension DurableNode {
     package func runAsService() async throws {
         serve()
         do {
-            try await RaftService(node.raft).run()
+            try await RaftService(node).run()
         } catch {
             try await closeAfterFailure()
             throw error

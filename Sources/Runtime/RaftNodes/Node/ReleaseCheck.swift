@@ -13,8 +13,8 @@ package struct ReleaseCheck: Sendable {
     /// Blocks.
     ///
     /// - Parameter initial: the state before the first command; nil if each group has its own.
-    package init<Node: ServingNode>(
-        of _: Node.Type, initial: Node.Replicated?, _ settings: ProcessSettings,
+    package init<Engine: ServingEngine>(
+        of _: Engine.Type, initial: Engine.Replicated?, _ settings: ProcessSettings,
         warn: @escaping @Sendable (String) -> Void
     ) {
         self.settings = settings
@@ -25,7 +25,7 @@ package struct ReleaseCheck: Sendable {
         }
         let start = ReleaseOutline.Start(code: settings.system.code, earlier: earlier)
         outline = ReleaseOutline.$mayFork.withValue(settings.changesProcess) {
-            Node.outline(
+            Engine.outline(
                 initial: initial, version: settings.node.applicationVersion, build: settings.system.build, start: start)
         }
         if settings.changesProcess, !outline.probeFailures.isEmpty {

@@ -11,8 +11,7 @@ internal import RaftTransport
 ///     tls: TLSFiles(certificate: "1.pem", key: "1-key.pem", ca: "ca.pem"),
 ///     members: [1: "a.example:7001", 2: "b.example:7001", 3: "c.example:7001"]
 /// ) { node in
-///     try await node.untilLeader()
-///     print(try await node.propose(.init(for: "ann"), options: .init(forwarding: .toLeader())))
+///     print(try await node.write(.init(for: "ann")))
 /// }
 /// ```
 ///
@@ -33,6 +32,7 @@ internal import RaftTransport
 ///   - tls: the certificate, its key, and the authority of the cluster. The cluster's name is the one in the certificate.
 ///   - members: the voters of a new cluster, which a node with an empty directory creates. After the first start, prefer
 ///     ``InitialMembers/mustHaveData``. ``InitialMembers/join`` is for a node that is added to a running cluster.
+///   - options: clients, metrics and backups.
 ///   - configure: changes timing, limits and the snapshot policy from their defaults: called once, before anything is opened.
 ///   - logger: hears what the node has to say; warnings need somebody's attention.
 ///   - body: gets the node once it takes part. There may be no leader yet: see `RaftNode.untilLeader(within:)`.
@@ -44,24 +44,12 @@ internal import RaftTransport
 ///   `RaftError.Code.storage` for what is on disk.
 public func withRaftNode<Machine: StateMachine, Value: Sendable>(
     id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
-    configure: (inout Configuration) -> Void = { _ in }, logger: Logger = Logger(label: "raft"),
-    _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
-) async throws -> Value {
-    try await withRaftNode(
-        id: id, directory: directory, machine: machine, listen: listen, tls: tls, members: members,
-        options: NodeOptions(),
-        configure: configure, logger: logger, body)
-}
-
-/// Like ``withRaftNode(id:directory:machine:listen:tls:members:configure:logger:_:)``, with clients, metrics or backups.
-public func withRaftNode<Machine: StateMachine, Value: Sendable>(
-    id: NodeID, directory: String, machine: sending Machine, listen: String, tls: TLSFiles, members: InitialMembers,
-    options: NodeOptions<Machine>, configure: (inout Configuration) -> Void = { _ in },
+    options: NodeOptions<Machine> = NodeOptions(), configure: (inout Configuration) -> Void = { _ in },
     logger: Logger = Logger(label: "raft"),
     _ body: @escaping @Sendable (RaftNode<Machine>) async throws -> Value
 ) async throws -> Value {
     let settings = try ProcessSettings(
         node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
-    return try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine, options.clients, logger: logger)
+    return try await DurableNode.open(settings, machine: machine, options.clients, logger: logger)
         .run(body)
 }

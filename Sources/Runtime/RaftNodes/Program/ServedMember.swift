@@ -27,7 +27,7 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
         work: @escaping @Sendable (RaftNode<Machine>) async throws -> Void
     ) async throws {
         let durable = try await process.start {
-            try await DurableNode<RaftNode<Machine>>.open(settings, machine: machine(), clients, logger: process.logger)
+            try await DurableNode.open(settings, machine: machine(), clients, logger: process.logger)
         }
         try await durable.run { node in
             let served = ProgramProcess.Served {

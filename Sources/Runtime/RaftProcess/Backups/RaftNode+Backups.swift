@@ -72,7 +72,7 @@ extension RaftNode {
     func makeCompleteSnapshot(
         timeout: Duration, _ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void
     ) -> @Sendable () -> Void {
-        lookWithIndex(.linearizable, timeout: timeout) { [weak self] _, _ in
+        readStateWithIndex(.linearizable, timeout: timeout) { [weak self] _, _ in
             self?.triggerSnapshot(completion: done)
         } failure: { error in
             done(.failure(error))

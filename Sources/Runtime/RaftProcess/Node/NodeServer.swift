@@ -72,7 +72,7 @@ package final class NodeServer: Sendable {
             directory: settings.directory, listen: settings.listen, peerListen: settings.peerListener?.listen,
             metrics: settings.metrics, health: settings.health)
         if completed.environment.isWitness {
-            completed.environment.clocks = ClockExchange { UTC.nanoseconds }
+            completed.environment.clocks = ClockExchange { WallClock.nanoseconds }
         } else if start.starter == .program {
             try shared.watchProgram(&completed, hasGroups: false)
         }

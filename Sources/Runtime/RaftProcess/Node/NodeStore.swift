@@ -34,7 +34,7 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
             return report(
                 status.leader == nil ? RaftError(.notLeader, status.noLeaderReason ?? "there is no leader") : nil)
         }
-        node.look(.linearizable, timeout: Self.patience) { _ in
+        node.readState(.linearizable, timeout: Self.patience) { _ in
             report(nil)
         } failure: { error in
             if [.stopped, .unavailable].contains(error.code) {

@@ -10,7 +10,7 @@ package struct ProcessSystem: Sendable {
     /// See ``Release/code``.
     package var code = Release.code
     /// The time since 1970.
-    package var wallClock: @Sendable () -> Duration = { .nanoseconds(UTC.nanoseconds) }
+    package var wallClock: @Sendable () -> Duration = WallClock.sinceEpoch
     package var randomNumber: @Sendable () -> UInt64 = { .random(in: .min ... .max) }
     /// See ``ProcessMemory``.
     package var residentBytes: @Sendable () -> Int? = { ProcessMemory.residentBytes }

@@ -83,7 +83,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
         table.registerCertificates(shared)
         table.register(ClientMethods.listSessions, ListSessionsRequest.init(decoding:)) { call, _ in
             let status = node.status
-            node.listSessions { sessions in
+            node.sessions.list { sessions in
                 let list = SessionList(
                     sessions: sessions, applied: status.lastApplied, repeatedCount: status.sessions.repeated,
                     refusedCount: status.sessions.refused, expiredCount: status.sessions.expired)
@@ -162,7 +162,7 @@ extension AdminService {
         guard request.mustBeComplete else { return node.afterCatchingUp(build) }
         let half = (call.timeout ?? .seconds(10)) / 2
         let timeout = request.confirmationTimeout > .zero ? min(request.confirmationTimeout, half) : half
-        node.look(.linearizable, timeout: timeout) { _ in
+        node.readState(.linearizable, timeout: timeout) { _ in
             build()
         } failure: { error in
             let text = "node \(node.settings.id) cannot confirm that it has every acknowledged write: \(error.message)"

@@ -30,7 +30,7 @@ package struct SessionService<Machine: StateMachine>: Sendable {
         case ClientMethods.registerSession.id:
             let options = ProposalOptions(call, forwards: try RegisterSessionRequest(decoding: call.request).forwards)
             admit(call, nil) { owner in
-                node.registerSession(for: owner, options) {
+                node.sessions.register(for: owner, forwarding: options.forwarding, within: options.timeout) {
                     call.answer($0) { RegisterSessionResponse(session: $0).encoded() }
                 }
             }
@@ -38,7 +38,10 @@ package struct SessionService<Machine: StateMachine>: Sendable {
             let request = try KeepSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
-                node.keepSession(request.session, lowestUnanswered: request.lowestUnanswered, options) {
+                node.sessions.keepAlive(
+                    request.session, lowestUnanswered: request.lowestUnanswered, forwarding: options.forwarding,
+                    within: options.timeout
+                ) {
                     call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }
@@ -46,7 +49,7 @@ package struct SessionService<Machine: StateMachine>: Sendable {
             let request = try CloseSessionRequest(decoding: call.request)
             let options = ProposalOptions(call, forwards: request.forwards)
             admit(call, request.session) { _ in
-                node.closeSession(request.session, options) {
+                node.sessions.close(request.session, forwarding: options.forwarding, within: options.timeout) {
                     call.answer($0) { _ in SessionResponse().encoded() }
                 }
             }

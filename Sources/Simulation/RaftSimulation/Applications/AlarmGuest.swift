@@ -7,7 +7,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     private var world: SimulationWorld?
     private var random = RandomSource(seed: 0)
     private var model = AlarmModel()
-    private var nodes: [NodeID: ApplicationNode<Alarms>] = [:]
+    private var nodes: [NodeID: ApplicationEngine<Alarms>] = [:]
     /// How far each wall clock is ahead of true time. It only ever steps back.
     private var skews: [NodeID: Duration] = [:]
     /// The one node whose clock is a year ahead at times.
@@ -163,7 +163,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     func remaining(on ids: [NodeID]) -> Violation? {
         if let violation = model.remaining { return violation }
         // A leader that forgot nothing has reported every effect.
-        let leader = ids.compactMap { nodes[$0] }.first { $0.status.role == .leader }
+        let leader = ids.compactMap { nodes[$0] }.first { $0.raft.status.role == .leader }
         guard leader?.gauges["pending_effects"] != 0 else { return nil }
         return Violation(invariant: "A5", text: "effects that are done are still in the state")
     }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftApplication
 
 /// The application of the simulation: alarms that are set, moved and cancelled, and ring as effects.
-struct Alarms: Application, Codable {
+struct Alarms: ReplicatedApplication, Codable {
     struct Command: ReplicatedCommand, Codable, Hashable {
         var alarm: Int
         /// Nil cancels the alarm.

@@ -59,7 +59,11 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
             unchecked[settings.id] = unchecked[settings.id] ?? index
         }
         let first = unchecked[settings.id] ?? index
-        guard let difference = compare(machine, output.flatMap(Self.digest), at: index, settings) else {
+        guard
+            let difference = compare(
+                machine, output.flatMap { Self.digest(of: Machine.machineHooks?.programOutput($0) ?? $0) }, at: index,
+                settings)
+        else {
             return checkSnapshot(of: machine, at: index)
         }
         var command = "no command"
@@ -82,8 +86,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
         failure = RaftError(.snapshotFailed, "no snapshot can be made of \(state): \(fault)")
     }
 
-    private static func digest(of output: some Sendable) -> CodedDigest? {
-        let output: any Sendable = (output as? any ReplicatedOutput)?.outputHooks?.programValue ?? output
+    private static func digest(of output: any Sendable) -> CodedDigest? {
         if let output = output as? any Encodable { return try? CodedDigest(of: output, keepsParts: true) }
         guard let output = output as? any ReplicatedOutput else { return nil }
         var bytes: [UInt8] = []

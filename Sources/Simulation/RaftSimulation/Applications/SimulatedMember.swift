@@ -21,7 +21,7 @@ struct SimulatedMember<Machine: StateMachine> {
         propose = { node.propose($0, options: ProposalOptions(), completion: $2) }
     }
 
-    init(_ application: ApplicationNode<Machine>) where Machine: Application {
+    init(_ application: ApplicationEngine<Machine>) where Machine: ReplicatedApplication {
         node = application.raft
         state = application.state
         propose = { application.propose($0, for: $1, options: ProposalOptions(), completion: $2) }
@@ -38,13 +38,14 @@ extension NodeParts {
             bootstrap: members, snapshots: snapshots, peers: peers, seed: seed, logger: logger)
     }
 
-    func makeNode<Machine: Application>(
+    func makeNode<Machine: ReplicatedApplication>(
         application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
         wallClock: @escaping @Sendable () -> LeaderTime
-    ) throws(RaftError) -> ApplicationNode<Machine> {
+    ) throws(RaftError) -> ApplicationEngine<Machine> {
         // The closure is called once, and nothing else refers to the application.
         nonisolated(unsafe) let machine = HostedApplication(application)
-        return try ApplicationNode(configuration, on: loops.loop, wallClock: wallClock, logger: logger, watch: watch) {
+        return try ApplicationEngine(configuration, on: loops.loop, leaderTime: wallClock, logger: logger, watch: watch)
+        {
             configuration throws(RaftError) in
             // Swift 6.2 forgets the modifier of a captured value.
             nonisolated(unsafe) let machine = machine

@@ -49,7 +49,7 @@ public final class TestCluster<Machine: StateMachine> {
     public convenience init(
         seed: UInt64 = 1, nodeCount: Int = 3, configure: (inout Configuration) -> Void = { _ in },
         machine: @escaping () -> sending Machine
-    ) throws where Machine: Application {
+    ) throws where Machine: ReplicatedApplication {
         let guest = TestGuest<Machine> { parts, guest in
             try SimulatedMember(parts, application: machine(), in: TestSurroundings(guest))
         }
@@ -341,7 +341,7 @@ public final class TestCluster<Machine: StateMachine> {
     }
 }
 
-extension TestCluster where Machine: Application {
+extension TestCluster where Machine: ReplicatedApplication {
     /// The effects that were done, in order. One that a second leader has repeated is here twice, with the same id.
     public var effects: [(effect: Machine.Effect, id: EffectID)] {
         guest.effects.compactMap { effect, id in (effect as? Machine.Effect).map { ($0, id) } }
@@ -350,23 +350,5 @@ extension TestCluster where Machine: Application {
     /// Sets what an attempt of an effect does. If it throws, the effect is not done, and is tried again.
     public func onEffect(_ body: @escaping (Machine.Effect, EffectID) throws -> Void) {
         guest.onEffect = { effect, id in if let effect = effect as? Machine.Effect { try body(effect, id) } }
-    }
-}
-
-extension TestCluster where Machine: Application, Machine.Output == CodedOutput<Machine.PlainOutput> {
-    /// Applies a command through the leader, and returns what `apply` has returned for it.
-    @discardableResult
-    public func propose(_ command: Machine.Command, as caller: String? = nil) throws -> Machine.PlainOutput {
-        (try propose(command, as: caller) as Machine.Output).value
-    }
-
-    /// Runs with random faults, and returns the acknowledged commands with what `apply` has returned for them.
-    @discardableResult
-    public func runWithFaults(
-        for duration: Duration, command: (_ random: inout RandomSource) -> Machine.Command? = { _ in nil }
-    ) throws -> [(command: Machine.Command, output: Machine.PlainOutput)] {
-        let coded: [(command: Machine.Command, output: Machine.Output)] = try runWithFaults(
-            for: duration, command: command)
-        return coded.map { ($0.command, $0.output.value) }
     }
 }

@@ -21,7 +21,7 @@ public struct TestRelease<Machine: StateMachine> {
     }
 
     /// The same for an application.
-    public init(version: UInt32, machine: @escaping () -> sending Machine) where Machine: Application {
+    public init(version: UInt32, machine: @escaping () -> sending Machine) where Machine: ReplicatedApplication {
         self.version = version
         self.machine = machine
         makeMember = { try SimulatedMember($0, application: machine(), in: $1) }
@@ -46,7 +46,7 @@ struct TestSurroundings {
     }
 }
 
-extension SimulatedMember where Machine: Application {
+extension SimulatedMember where Machine: ReplicatedApplication {
     init(_ parts: NodeParts, application: sending Machine, in world: TestSurroundings) throws {
         let node = try parts.makeNode(application: application, wallClock: world.now)
         // A test may read any node at any time, and its last command must be compared on all of them.

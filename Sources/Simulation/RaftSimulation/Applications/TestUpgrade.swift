@@ -94,12 +94,10 @@ extension SimulatedMember {
         return machine
     }
 
-    private static func output(_ old: some Sendable) -> Result<Machine.Output, RaftError> {
+    private static func output<Old: Sendable>(_ old: Old) -> Result<Machine.Output, RaftError> {
         if let same = old as? Machine.Output { return .success(same) }
-        var bytes: [UInt8] = []
-        (old as? any ReplicatedOutput)?.encode(into: &bytes)
-        guard let read = try? (Machine.Output.self as? any ReplicatedOutput.Type)?.init(decoding: bytes[...]),
-            let output = read as? Machine.Output
+        guard let bytes = OutputCodec<Old>.found?.encode(old),
+            let output = try? OutputCodec<Machine.Output>.found?.decode(bytes[...])
         else {
             return .failure(
                 RaftError(.corrupt, "the output \(old) cannot be read as \(Machine.Output.self)", outcome: .unknown))

@@ -134,7 +134,7 @@ package final class HostSimulation: HostSurroundings, @unchecked Sendable {
 
     func read(_ name: String, _ node: RaftNode<Chain>, _ done: @escaping @Sendable () -> Void) {
         let (least, id) = (checker.acknowledgedCount(of: name), node.withStatus(\.id))
-        node.look(.linearizable, timeout: .seconds(3)) { [unowned self] chain in
+        node.readState(.linearizable, timeout: .seconds(3)) { [unowned self] chain in
             counts.reads += 1
             checker.read(chain.count, chain.hash, least: least, in: name, on: id)
             done()

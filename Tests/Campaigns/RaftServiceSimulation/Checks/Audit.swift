@@ -69,7 +69,7 @@ struct Audit {
     func state(of group: Int, on host: ServiceHost) throws -> BankGroup? {
         guard let node = host.node(of: group) else { return nil }
         let read: Result<BankGroup, RaftError>? = try world.result { done in
-            node.raft.look(.linearizable, timeout: .seconds(2)) {
+            node.raft.readState(.linearizable, timeout: .seconds(2)) {
                 done(.success($0.application))
             } failure: {
                 done(.failure($0))

@@ -3,7 +3,7 @@ internal import RaftStorage
 /// A machine that runs the bank with `withActorHost`, and a service manager that restarts it.
 final class ServiceHost: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    typealias Node = ApplicationNode<BankGroup>
+    typealias Node = ApplicationEngine<BankGroup>
     typealias Machine = HostedApplication<BankGroup>
 
     /// What is wrong with a host until it is replaced.

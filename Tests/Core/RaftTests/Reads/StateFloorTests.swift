@@ -88,7 +88,7 @@ final class FloorLab {
     /// Nil if the node is unavailable.
     func read(_ id: NodeID, _ consistency: ReadConsistency = .local) -> Int64? {
         let answer = Locked<Int64?>(nil)
-        nodes[id]?.look(consistency, timeout: nil) { machine in
+        nodes[id]?.readState(consistency, timeout: nil) { machine in
             let total = machine.total.withLock { $0 }
             answer.withLock { $0 = total }
         } failure: {

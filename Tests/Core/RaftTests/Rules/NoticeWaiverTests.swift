@@ -71,9 +71,9 @@ struct NoticeWaiverTests {
         var statuses: AsyncStream<NodeStatus>?
         switch waiter {
         case .watch: node.commitWaiters.beginWait()
-        case .state: node.look(after: stage.last.index, { _, _ in }, failure: { _ in })
-        case .index: node.look(.atLeast(stage.last.index.next), timeout: nil, { _ in }, failure: { _ in })
-        case .localRead: node.look(.local, timeout: nil, forClient: true, { _ in }, failure: { _ in })
+        case .state: node.readState(after: stage.last.index, { _, _ in }, failure: { _ in })
+        case .index: node.readState(.atLeast(stage.last.index.next), timeout: nil, { _ in }, failure: { _ in })
+        case .localRead: node.readState(.local, timeout: nil, forClient: true, { _ in }, failure: { _ in })
         case .statuses: statuses = node.statuses
         case .trap: node.mailbox.post(.stateRoom(.trap(RaftError(.unavailable, "an entry has trapped"))))
         }

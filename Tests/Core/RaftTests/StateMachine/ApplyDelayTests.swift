@@ -96,7 +96,7 @@ struct ApplyDelayTests {
     func read(namesIndex: Bool) throws {
         let (stage, seen) = (try Stage(), Locked<LogIndex?>(nil))
         stage.commit(count: 5)
-        stage.node.lookWithIndex(namesIndex ? .atLeast(stage.lastIndex) : .local, timeout: nil) { _, index in
+        stage.node.readStateWithIndex(namesIndex ? .atLeast(stage.lastIndex) : .local, timeout: nil) { _, index in
             seen.withLock { $0 = index }
         } failure: { _ in
         }
@@ -108,7 +108,7 @@ struct ApplyDelayTests {
     func waitingRead() throws {
         let (stage, caller) = (try Stage(), Caller())
         stage.commit(count: 4)
-        stage.node.look(after: stage.lastIndex.advanced(by: 2)) { _, _ in
+        stage.node.readState(after: stage.lastIndex.advanced(by: 2)) { _, _ in
             caller.note(Result<Void, RaftError>.success(()))
         } failure: { _ in
         }

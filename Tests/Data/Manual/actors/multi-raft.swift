@@ -1,6 +1,6 @@
 import RaftActors
 
-struct Cart: Application, Codable {
+struct Cart: ReplicatedApplication, Codable {
     enum Command: ReplicatedCommand, Codable { case add(String) }
     struct Items: Query {
         func answer(from cart: Cart) -> [String] { [] }

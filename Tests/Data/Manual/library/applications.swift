@@ -8,5 +8,5 @@ func start(listen: String, tls: TLSFiles, members: InitialMembers) async throws 
 }
 
 func serve(listen: String, tls: TLSFiles, members: InitialMembers, web: any Service, logger: Logger) async throws {
-    // block: let raft = try await ApplicationService
+    // block: let raft = try await RaftNodeService
 }

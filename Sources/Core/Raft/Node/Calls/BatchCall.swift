@@ -72,7 +72,7 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     /// Takes the leader's output for a command that was forwarded.
     func succeed(forwarded bytes: ArraySlice<UInt8>, at position: Int) throws {
         if takesStored { return update { $0.set(.stored(bytes), at: position) } }
-        guard let codec = OutputCodec<Output>.declared else { return }
+        guard let codec = OutputCodec<Output>.found else { return }
         let run = RunOutputs([try codec.decode(bytes)], encode: encode)
         update { $0.set(.unencoded(UnencodedOutput(run: run, position: 0)), at: position) }
     }

@@ -85,10 +85,12 @@ extension Forwarding {
     }
 
     /// What is needed to forward a pending call with this type of output; nil if it must not be forwarded.
-    func forward<Output: ReplicatedOutput>(_ call: PendingCall, of _: Output.Type, deadline: Instant?) -> ForwardCall? {
+    func forward<Output: Sendable>(
+        _ call: PendingCall, decodedBy codec: OutputCodec<Output>, deadline: Instant?
+    ) -> ForwardCall? {
         guard case .toLeader(let caller) = self else { return nil }
         let call = unsafeDowncast(call, to: TypedCall<Output>.self)
-        return ForwardCall(caller, deadline: deadline) { bytes, _ in call.succeed(try Output(decoding: bytes)) }
+        return ForwardCall(caller, deadline: deadline) { bytes, _ in call.succeed(try codec.decode(bytes)) }
     }
 
     func forward(_ call: PendingSessionCall, deadline: Instant?) -> ForwardCall? {

@@ -1,18 +1,18 @@
 // Sends what the ``WriteQueue`` has ready, and tells it the answers. Attempts begin on the node's loop, so the commands of
 // many tasks share a proposal.
 
-/// A ``WriteQueue``, and when it is looked at next.
+/// A ``WriteQueue``, and when its ready commands are sent next.
 struct WriteSchedule {
     var queue: WriteQueue
     var pause = RetryPause()
-    /// Whether a look is posted to the loop.
+    /// Whether `sendReady` is posted to the loop.
     var isPosted = false
     var hasEnded = false
     /// When a command was first refused because of its version.
     var versionRefusedAt: Instant?
 
-    /// Returns whether the caller must post a look.
-    mutating func needsLook() -> Bool {
+    /// Returns whether the caller must post `sendReady`.
+    mutating func needsSending() -> Bool {
         guard queue.hasWork, !isPosted, !pause.isRunning, !hasEnded else { return false }
         isPosted = true
         return true
@@ -42,12 +42,12 @@ extension RaftNode {
         write.count(in: writeCounter)
         if let entry { write.command.entry = entry }
         if let completion { write.completion = completion }
-        let (hasEnded, needsLook) = writes.withLock { schedule in
+        let (hasEnded, needsSending) = writes.withLock { schedule in
             if !schedule.hasEnded { schedule.queue.add(write) }
-            return (schedule.hasEnded, schedule.needsLook())
+            return (schedule.hasEnded, schedule.needsSending())
         }
         if hasEnded { write.fail(stopped) }
-        if needsLook { batchHold.hold { [self] in postLook() } }
+        if needsSending { batchDelay.delay { [self] in postSending() } }
         deadlines.add(write, within: timeout, since: now, "there was no result")
         return write
     }
@@ -55,16 +55,14 @@ extension RaftNode {
     /// Call it once, when the write has ended.
     func reply(to write: QueuedWrite) -> EncodedReply {
         if let reply = write.reply {
-            batchHold.noteContinued()
+            batchDelay.noteContinued()
             return reply
         }
         return .failure(writes.withLock { _ in write.finalError(write.ownError ?? stopped) })
     }
 
     private func encodedWrite(_ command: Machine.Command) throws(RaftError) -> EncodedCommand {
-        guard outputCodec != nil else {
-            throw RaftError(.invalidConfiguration, "\(Machine.Output.self) cannot be encoded; make it Codable")
-        }
+        guard outputCodec != nil else { throw OutputCodec<Machine.Output>.missing }
         let bytes = try encode(command, after: [])
         if let refusal = traps?.refusal(of: bytes[...], for: Machine.self) { throw refusal }
         var encoded = EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: nil)
@@ -87,13 +85,13 @@ extension RaftNode {
 
     // MARK: Sending
 
-    private func postLook() { loop.post(Block { [self] in look() }) }
+    private func postSending() { loop.post(Block { [self] in sendReady() }) }
 
-    private func look() {
+    private func sendReady() {
         let (obstacle, isRemoved) = withStatus { ($0.obstacle, $0.isRemoved) }
         writes.withLock { $0.isPosted = false }
         if let obstacle {
-            guard isRemoved else { return continueWrites(afterPause: true) { $0.hold(because: obstacle) } }
+            guard isRemoved else { return continueWrites(afterPause: true) { $0.wait(because: obstacle) } }
             for write in writes.withLock({ $0.queue.takeAll() }) { write.fail(obstacle) }
             return
         }
@@ -103,7 +101,7 @@ extension RaftNode {
             return (ready, ready.map { $0.command }, registrationCount)
         }
         for _ in 0..<registrationCount { register() }
-        // A batch is answered as a whole, so a large one would hold back its first replies.
+        // A batch is answered as a whole, so a large one would delay its first replies.
         let limit = groupLimits(for: ProposalOptions(forwarding: .toLeader())).count
         var start = 0
         while start < ready.count {
@@ -116,8 +114,7 @@ extension RaftNode {
     }
 
     private func register() {
-        let options = ProposalOptions(timeout: Self.defaultTimeout, forwarding: .toLeader())
-        registerSession(for: nil, options) { [self] result in
+        sessions.register(forwarding: .toLeader(), within: Self.defaultTimeout) { [self] result in
             var failed: [QueuedWrite] = []
             let isFinal = result.failure.map { !isTemporary($0) } ?? false
             continueWrites(afterPause: result.failure != nil) { queue in
@@ -125,7 +122,7 @@ extension RaftNode {
                 if isFinal {
                     failed = queue.takeAll()
                 } else if let error = result.failure {
-                    queue.hold(because: error)
+                    queue.wait(because: error)
                 }
             }
             if let error = result.failure { for write in failed { write.fail(error) } }
@@ -164,11 +161,11 @@ extension RaftNode {
                 if let last = queue.note(error, of: write, isTemporary: isTemporary) { ended.append((write, last)) }
             }
         }
-        batchHold.noteAnswered(batch.count - failures.count)
+        batchDelay.noteAnswered(batch.count - failures.count)
         var answeredCount = 0
         for at in batch.indices {
             if case .failure = replies[at] { continue }
-            if batch[at].succeed(replies[at]) { answeredCount += 1 } else { batchHold.noteContinued() }
+            if batch[at].succeed(replies[at]) { answeredCount += 1 } else { batchDelay.noteContinued() }
         }
         if answeredCount > 0 { openCalls.end(count: answeredCount) }
         for (write, error) in ended { write.fail(error) }
@@ -187,19 +184,19 @@ extension RaftNode {
 
     /// Changes the queue, and sees to it that what waits there is sent.
     private func continueWrites(afterPause: Bool, _ change: (inout WriteQueue) -> Void) {
-        var (pause, needsLook, left): (Duration?, Bool, [QueuedWrite]) = (nil, false, [])
+        var (pause, needsSending, left): (Duration?, Bool, [QueuedWrite]) = (nil, false, [])
         writes.withLock { schedule in
             change(&schedule.queue)
             if schedule.hasEnded { left = schedule.queue.takeAll() }
             if afterPause, schedule.queue.hasWork { pause = schedule.pause.begin(now: loop.now) }
-            needsLook = schedule.needsLook()
+            needsSending = schedule.needsSending()
         }
         for write in left { write.fail(stopped) }
-        if needsLook { postLook() }
+        if needsSending { postSending() }
         guard let pause else { return }
         let resume = Block { [self] in
             writes.withLock { $0.pause.end(now: loop.now) }
-            look()
+            sendReady()
         }
         loop.after(pause, resume)
     }

@@ -120,7 +120,7 @@ struct WriteQueue {
     }
 
     /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
-    mutating func hold(because obstacle: RaftError) {
+    mutating func wait(because obstacle: RaftError) {
         refused = takeRefused()
         waiting.removeAll(where: \.isSettled)
         for write in refused + waiting { write.lastRefusal = obstacle }

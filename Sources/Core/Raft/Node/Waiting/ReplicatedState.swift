@@ -16,8 +16,9 @@ extension Observed: Equatable where Value: Equatable {}
 extension RaftNode {
     /// Waits for states of the state machine, on any member.
     public var state: ReplicatedState<Machine> {
-        let waiters = attachment.withLock { kept in
-            if let waiters = kept as? StateWaiters<Machine> { return waiters }
+        if let engine { return engine.state }
+        let waiters = stateWaiters.withLock { kept in
+            if let kept { return kept }
             let waiters = StateWaiters(self)
             kept = waiters
             return waiters
@@ -64,11 +65,22 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
         _ find: @escaping @Sendable (borrowing Machine) -> Value?
     ) async throws(RaftError) -> Observed<Value> {
-        try await observe(consistency, within: timeout) { machine, _ in find(machine) }
+        try await wait(consistency, within: timeout) { machine, _ in find(machine) }
     }
 
+    /// Like ``wait(_:within:_:)``. An error of `find` ends the wait.
     private func observe<Value: Sendable>(
         _ consistency: ReadConsistency, within timeout: Duration? = nil,
+        _ find: @escaping @Sendable (borrowing Machine, LogIndex) throws -> Value?
+    ) async throws -> Observed<Value> {
+        let found = try await wait(consistency, within: timeout) { machine, index -> Result<Value, any Error>? in
+            do { return try find(machine, index).map { .success($0) } } catch { return .failure(error) }
+        }
+        return Observed(try found.value.get(), at: found.index)
+    }
+
+    private func wait<Value: Sendable>(
+        _ consistency: ReadConsistency, within timeout: Duration?,
         _ find: @escaping @Sendable (borrowing Machine, LogIndex) -> Value?
     ) async throws(RaftError) -> Observed<Value> {
         let waiting = Locked<StateWait?>(nil)
@@ -98,23 +110,53 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     public func changes<Value: Equatable & Sendable>(
         _ consistency: ReadConsistency = .linearizable, of part: @escaping @Sendable (borrowing Machine) -> Value
     ) -> AsyncThrowingStream<Observed<Value>, any Error> {
+        stream(consistency, part)
+    }
+
+    private func stream<Value: Equatable & Sendable>(
+        _ consistency: ReadConsistency, _ part: @escaping @Sendable (borrowing Machine) throws -> Value
+    ) -> AsyncThrowingStream<Observed<Value>, any Error> {
         let last = Locked<Observed<Value>?>(nil)
         return AsyncThrowingStream {
             let known = last.withLock { $0 }
-            do throws(RaftError) {
+            do {
                 let next = try await observe(known == nil ? consistency : .local) { machine, index -> Value? in
                     if known?.index == index { return nil }
-                    let value = part(machine)
+                    let value = try part(machine)
                     if let known, isUnchanged(value, known.value) { return nil }
                     return .some(value)
                 }
                 last.withLock { $0 = next }
                 return next
-            } catch {
-                guard error.code == .cancelled else { throw error }
+            } catch let error as RaftError where error.code == .cancelled {
                 return nil
             }
         }
+    }
+}
+
+// The same waits for a ``Query``, spelled as at a client.
+extension ReplicatedState {
+    /// Waits until the answer to a query meets a condition.
+    ///
+    /// - Throws: the error that the query throws, or those of ``until(_:within:_:)``.
+    @discardableResult
+    public func until<Asked: Query>(
+        _ query: Asked, _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
+        _ condition: @escaping @Sendable (Asked.Answer) -> Bool
+    ) async throws -> Observed<Asked.Answer> where Asked.Machine == Machine {
+        try await observe(consistency, within: timeout) { machine, _ -> Asked.Answer? in
+            let answer = try query.answer(from: machine)
+            return condition(answer) ? .some(answer) : nil
+        }
+    }
+
+    /// The answer to a query, and then each one that differs from the one before. The stream also ends with an error that
+    /// the query throws.
+    public func changes<Asked: Query>(
+        _ consistency: ReadConsistency = .linearizable, of query: Asked
+    ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> where Asked.Machine == Machine {
+        stream(consistency) { try query.answer(from: $0) }
     }
 }
 

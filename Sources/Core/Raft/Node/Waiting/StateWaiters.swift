@@ -128,7 +128,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private func begin(_ starting: Starting, on node: RaftNode<Machine>) {
         guard let wait = starting.withLock({ $0?.wait }) else { return }
-        let cancel = node.lookWithIndex(wait.consistency, timeout: nil, forClient: !wait.seesPast) {
+        let cancel = node.readStateWithIndex(wait.consistency, timeout: nil, forClient: !wait.seesPast) {
             [self] machine, index in
             guard let waiter = starting.withLock({ $0 }) else { return }
             if !waiter.condition(machine, index) { keep(waiter, after: index) }
@@ -177,7 +177,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
     }
 
     private func arm(after index: LogIndex) {
-        node?.look(after: index) { [self] in
+        node?.readState(after: index) { [self] in
             pass($0, $1)
         } failure: { _ in
         }

@@ -28,7 +28,12 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         if let declared { return declared }
         if let codec = OutputCodec<Void>(append: { _, _ in }, decode: { _ in }) as? OutputCodec { return codec }
         if let type = Output.self as? any Codable.Type { return cbor(type) as? OutputCodec }
-        return (Output.self as? any CodableResult.Type)?.codec as? OutputCodec
+        return (Output.self as? any ComposedOutput.Type)?.codec as? OutputCodec
+    }
+
+    /// The error for a call that needs a codec, if none is ``found``.
+    package static var missing: RaftError {
+        RaftError(.invalidConfiguration, "the output \(Output.self) cannot be encoded; make it Codable")
     }
 
     /// `Known` is `Output`. Casting the codec saves a cast of each value.
@@ -45,14 +50,15 @@ private func cbor<Value: Codable>(_: Value.Type) -> Any {
     }
 }
 
-private protocol CodableResult {
-    /// An `OutputCodec` of the result; nil if its value cannot be encoded.
+/// An output that contains another one, and so needs the codec of that.
+package protocol ComposedOutput {
+    /// An `OutputCodec` of this type; nil if its value cannot be encoded.
     static var codec: Any? { get }
 }
 
 /// A byte says which case it is, and its value follows.
-extension Result: CodableResult where Failure: Codable {
-    fileprivate static var codec: Any? {
+extension Result: ComposedOutput where Failure: Codable {
+    package static var codec: Any? {
         guard let success = OutputCodec<Success>.found else { return nil }
         return OutputCodec<Self> { result, bytes in
             switch result {

@@ -8,15 +8,6 @@ public protocol ReplicatedOutput: Sendable {
     func encode(into bytes: inout [UInt8])
     /// - Throws: If the bytes are not a valid output.
     init(decoding bytes: ArraySlice<UInt8>) throws
-
-    /// For the outputs of this library. Leave it nil.
-    @_documentation(visibility: internal)
-    var outputHooks: OutputHooks? { get }
-}
-
-extension ReplicatedOutput {
-    @_documentation(visibility: internal)
-    public var outputHooks: OutputHooks? { nil }
 }
 
 extension ReplicatedOutput where Self: FixedWidthInteger {

@@ -6,7 +6,7 @@ import Testing
 @Suite("Writes of many tasks with sessions and forwarding", .live, .onBothPaths, .timeLimit(.minutes(20)))
 struct GroupedOptionsTests {
     private static let forwarded = ProposalOptions(
-        timeout: .seconds(600), forwarding: .toLeader(), waitsForLeader: true)
+        timeout: .seconds(600), forwarding: .toLeader())
 
     /// Proposes a command until its outcome is known, which is safe in a session.
     private static func result(of amount: Int64, in request: SessionRequest, at node: RaftNode<Counter>) async
@@ -18,7 +18,8 @@ struct GroupedOptionsTests {
             do {
                 return .success(try await node.propose(.init(amount), options: options))
             } catch {
-                if error.code != .outcomeUnknown { return .failure(error) }
+                guard error.code == .outcomeUnknown || error.code == .notLeader else { return .failure(error) }
+                try? await Task.sleep(for: .milliseconds(5))
             }
         }
     }
@@ -66,31 +67,6 @@ struct GroupedOptionsTests {
         }
         #expect(outputs.isEmpty)
         await cluster.stop()
-    }
-
-    @Test("Only a limited number of writes wait for a leader, and their timeout says why")
-    func waitingForLeader() throws {
-        let bench = try Bench { $0.maximumForwardedCalls = 2 }
-        let node = try #require(bench.node)
-        bench.start()
-        let errors = Locked<[RaftError]>([])
-        func propose(count: Int) {
-            let options = ProposalOptions(timeout: .ms(500), forwarding: .toLeader(), waitsForLeader: true)
-            for _ in 0..<count {
-                node.propose(.init(1), options: options) { result in
-                    if case .failure(let error) = result { errors.withLock { $0.append(error) } }
-                }
-            }
-            bench.loop.run()
-        }
-        for _ in 0..<2 {
-            propose(count: 3)
-            #expect(errors.withLock { exchange(&$0, with: []) }.map(\.code) == [.overloaded])
-            for _ in 0..<60 { bench.loop.advance(.ms(10)) }
-            let late = errors.withLock { exchange(&$0, with: []) }
-            #expect(late.map(\.code) == [.deadlineExceeded, .deadlineExceeded])
-            #expect(late.allSatisfy { $0.outcome == .nothingHappened && $0.message.contains("no leader took") })
-        }
     }
 
     @Test("Commands share a group unless they differ in kind, term, forwarding or caller")

@@ -14,7 +14,7 @@ struct ImpatientCallerTests {
         let task = Task { () -> Result<Int64, RaftError> in
             do throws(RaftError) {
                 if writes { return .success(try await node.write(.init(amount), timeout: timeout)) }
-                let options = ProposalOptions(timeout: timeout, forwarding: .toLeader(), waitsForLeader: true)
+                let options = ProposalOptions(timeout: timeout, forwarding: .toLeader())
                 return .success(try await node.propose(.init(amount), options: options))
             } catch { return .failure(error) }
         }

@@ -1,7 +1,7 @@
 import RaftNodes
 
 /// A job queue with delayed jobs and visibility timeouts, and a notice for each finished job.
-struct Jobs: Application, Codable {
+struct Jobs: ReplicatedApplication, Codable {
     /// A job in the hands of a worker. `attempt` tells this worker from one whose time ran out.
     struct Ticket: ReplicatedOutput, Codable, Equatable {
         var job: UInt64

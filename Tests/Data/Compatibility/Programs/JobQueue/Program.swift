@@ -41,7 +41,7 @@ struct Program {
         options.clients.allowCommands()
         options.clients.allow(Jobs.HasWork.self)
         try await withRaftNode(
-            id: NodeID(id), directory: directory, application: Jobs(), listen: address(id), tls: tls("node-\(id)"),
+            id: NodeID(id), directory: directory, machine: Jobs(), listen: address(id), tls: tls("node-\(id)"),
             members: joins ? .join : [1: address(1), 2: address(2), 3: address(3)], options: options
         ) { node in
             try await node.performEffects { effect, id in

@@ -129,9 +129,10 @@ enum ProgramTargets {
         require((try? restored(bytes(of: machine))) != nil, "the state after \(entry) cannot be restored")
     }
 
+    private static let outputCodec = OutputCodec<HostedOutput<UInt16>>.found!
     private static let output = Reader(
-        [HostedOutput(CodedOutput(unchecked: 7), caller: "c"), .upkeep],
-        decode: { try HostedOutput<CodedOutput<Int>>(decoding: $0[...]) }, encode: { written($0.encode) })
+        [HostedOutput(7, caller: "c"), .upkeep], decode: { try outputCodec.decode($0[...]) }, encode: outputCodec.encode
+    )
 
     /// A restored state must also take entries.
     private static let snapshot = Reader(try [bytes(of: exampleMachine()), bytes(of: machineWithKeys())]) { input in

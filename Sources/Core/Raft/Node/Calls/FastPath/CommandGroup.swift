@@ -48,7 +48,7 @@ class CommandGroup: @unchecked Sendable {
     private(set) var timeout: Duration?
     /// Nil if the first command has no timeout.
     let deadline: GroupDeadline?
-    private let hold: BatchHold?
+    private let delay: BatchDelay?
     /// The payloads, back to back.
     @exclusivity(unchecked) private var payloads: [UInt8] = []
     @exclusivity(unchecked) private var commands: [Command] = []
@@ -61,13 +61,13 @@ class CommandGroup: @unchecked Sendable {
     private let abandonedCount = Atomic(0)
 
     /// - Parameter options: those of the first command.
-    required init(_ options: ProposalOptions, deadline: GroupDeadline? = nil, hold: BatchHold? = nil) {
+    required init(_ options: ProposalOptions, deadline: GroupDeadline? = nil, delay: BatchDelay? = nil) {
         kind = options.entryKind
         term = options.term
         forwarding = options.forwarding
         timeout = options.timeout
         self.deadline = deadline
-        self.hold = hold
+        self.delay = delay
         commands.reserveCapacity(32)
     }
 
@@ -152,10 +152,10 @@ class CommandGroup: @unchecked Sendable {
 
     private func finish(_ range: Range<Int>) {
         let calls = commands[range].lazy.compactMap(\.call)
-        hold?.noteAnswered(calls.count)
+        delay?.noteAnswered(calls.count)
         for reference in calls {
             let call = reference.takeRetainedValue()
-            if call.claim() { call.end() } else { hold?.noteContinued() }
+            if call.claim() { call.end() } else { delay?.noteContinued() }
         }
         if range.upperBound == count { deadline?.cancel() }
     }

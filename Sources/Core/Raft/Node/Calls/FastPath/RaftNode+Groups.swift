@@ -19,7 +19,7 @@ private struct BatchCalls: RandomAccessCollection {
 }
 
 extension RaftNode {
-    /// Like ``propose(_:)``. Inlined, because each asynchronous call allocates a frame.
+    /// Like ``propose(_:options:)``. Inlined, because each asynchronous call allocates a frame.
     @inline(__always)
     func output(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
         // The caller counts, and not its group: a caller that gives up, or tries again, must count once.
@@ -41,29 +41,18 @@ extension RaftNode {
         try checkCancellation()
         // The other path refuses commands that are held.
         guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
-        let waitsForLeader = options.waitsForLeader && options.isForwarded
         let call = GroupedCall(count: 1, since: options.timeout == nil ? .zero : loop.now)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         await untilEnded(call)
-        let error: RaftError
-        if let group = call.group, call.position < group.answeredCount {
-            guard let refusal = group.refusal(at: call.position) else {
-                return unsafeDowncast(group, to: groupType).output(at: call.position)
-            }
-            error = refusal
-        } else {
-            error = call.error
-        }
-        guard error.code == .notLeader, waitsForLeader else { throw error }
-        var rest = options
-        rest.timeout = options.timeout.map { $0.bounded - (loop.now - call.since) }
-        return try await ownOutput(of: command, rest)
+        guard let group = call.group, call.position < group.answeredCount else { throw call.error }
+        if let refusal = group.refusal(at: call.position) { throw refusal }
+        return unsafeDowncast(group, to: groupType).output(at: call.position)
     }
 
     @inline(__always)
     private func untilEnded(_ call: GroupedCall) async {
         await call.untilEnded()
-        if call.ownError == nil { batchHold.noteContinued() }
+        if call.ownError == nil { batchDelay.noteContinued() }
     }
 
     /// Proposes commands in this order, and reports their results in the same order.
@@ -74,7 +63,7 @@ extension RaftNode {
     ) async {
         do throws(RaftError) {
             try checkCancellation()
-            guard !options.needsReplicatedOutput else {
+            guard !options.encodesOutput else {
                 throw RaftError(
                     .invalidConfiguration,
                     "a batch has no session and is not forwarded; propose its commands one by one")
@@ -82,6 +71,12 @@ extension RaftNode {
         } catch {
             writeCounter?.fail(error, count: commands.count)
             for _ in commands { failure(error) }
+            return
+        }
+        if let engine {
+            for result in await engine.propose(all: commands, options: options) {
+                do { success(try result.get()) } catch { failure(error) }
+            }
             return
         }
         let start = writeCounter?.begin()
@@ -158,7 +153,7 @@ extension RaftNode {
             return true
         } orHoldBack: {
             let deadline = options.timeout.map { GroupDeadline(timeout: $0, mailbox: mailbox, deadlines: deadlines) }
-            let group = groupType.init(options, deadline: deadline, hold: batchHold)
+            let group = groupType.init(options, deadline: deadline, delay: batchDelay)
             group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             let pending = groupCallType.init(group)
             pending.trace = trace
@@ -171,6 +166,6 @@ extension RaftNode {
         let shared = call.group?.deadline
         if isNew, let shared { setDeadline(shared, options) }
         if shared?.timeout != options.timeout { setDeadline(call, options) }
-        if isNew { batchHold.hold { [mailbox] in mailbox.flush() } }
+        if isNew { batchDelay.delay { [mailbox] in mailbox.flush() } }
     }
 }

@@ -3,7 +3,7 @@ public import Raft
 /// A state machine that can also read the time, set timers, and ask for work outside the cluster.
 ///
 /// ```swift
-/// struct Reminders: Application, Codable {
+/// struct Reminders: ReplicatedApplication, Codable {
 ///     struct Command: ReplicatedCommand, Codable { var text: String, seconds: Int }
 ///
 ///     mutating func apply(_ command: Command, in context: inout Context) -> Bool {
@@ -17,11 +17,10 @@ public import Raft
 ///
 /// It lives in memory, and is as deterministic as any `StateMachine`. Its timers and effects are replicated with it, and
 /// are part of its snapshots. So their types must stay decodable, like the commands.
-public protocol Application: StateMachine where Output: ReplicatedOutput {
+public protocol ReplicatedApplication: StateMachine {
     override associatedtype Command
-    override associatedtype Output = CodedOutput<PlainOutput>
-    /// What `apply` returns: a `ReplicatedOutput`, any `Codable` value, or nothing. The compiler infers it.
-    associatedtype PlainOutput: Sendable = Output
+    /// What `apply` returns: nothing, any `Codable` value, a `Result` of such values, or a `ReplicatedOutput`.
+    override associatedtype Output
     /// What a timer is for. Equal values are the same timer.
     associatedtype Timer: Codable & Hashable & Sendable = Never
     /// Work outside the cluster, such as a mail to send.
@@ -33,10 +32,6 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     ///
     /// - Throws: Only if the application cannot continue, as for `StateMachine.apply(_:at:)`.
     mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> Output
-
-    /// The same method, for a result that is no `ReplicatedOutput`. An application has only one `apply`.
-    @_disfavoredOverload
-    mutating func apply(_ command: Command, in context: inout ApplicationContext<Self>) throws -> PlainOutput
 
     /// Called once for a timer that is due, on every member at the same entry. Timers fire in the order of their times.
     mutating func fire(_ timer: Timer, in context: inout ApplicationContext<Self>) throws
@@ -65,7 +60,7 @@ public protocol Application: StateMachine where Output: ReplicatedOutput {
     static var actorHooks: ActorHooks<Self>? { get }
 }
 
-extension Application {
+extension ReplicatedApplication {
     public static var firstVersion: UInt32 { 0 }
 
     @_documentation(visibility: internal)
@@ -79,17 +74,17 @@ extension Application {
         on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>
     ) {}
 
-    public mutating func apply(_ command: Command, at id: LogID) throws -> Output { throw Self.misuseAsMachine }
+    /// Always throws, because an application needs its context. Nodes never call it.
+    public mutating func apply(_ command: Command, at id: LogID) throws -> Output {
+        throw RaftError(
+            .invalidConfiguration,
+            "\(Self.self) needs the context of a node to apply a command; run it in a TestCluster")
+    }
 
     @_documentation(visibility: internal)
-    public static var refusalAsMachine: RaftError? { misuseAsMachine }
-
-    private static var misuseAsMachine: RaftError {
-        RaftError(
-            .invalidConfiguration, "\(Self.self) is an Application; pass it as `application:` instead of `machine:`")
-    }
+    public static var engineChoice: EngineChoice<Self>? { EngineChoice(ApplicationEngine<Self>.self) }
 }
 
-extension Application where Timer == Never {
+extension ReplicatedApplication where Timer == Never {
     public mutating func fire(_ timer: Never, in context: inout ApplicationContext<Self>) {}
 }

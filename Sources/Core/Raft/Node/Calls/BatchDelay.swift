@@ -2,30 +2,30 @@
 ///
 /// Tasks that have just been answered usually write again. A batch that waits for them shares its syncs and messages among many
 /// more commands. Without such tasks, nothing waits.
-struct BatchHoldRules {
+struct BatchDelayRules {
     /// Beyond this many commands, a larger batch saves little.
     static let worthwhileCount = 512
-    /// A hold ends at its second check at the latest.
+    /// A delay ends at its second check at the latest.
     static let checkInterval = Duration.milliseconds(2)
 
     /// The tasks that have their answers, and have not run yet.
     private var answeredCount = 0
-    /// The tasks that have run since the hold began; nil while nothing is held.
+    /// The tasks that have run since the delay began; nil while nothing is delayed.
     private var continuedCount: Int?
     private var isCheckDue = false
-    /// Whether the hold is as old as the check that is due.
+    /// Whether the delay is as old as the check that is due.
     private var endsAtCheck = false
 
     mutating func noteAnswered(_ count: Int) { answeredCount += count }
 
     /// Returns whether a new batch must wait, and whether the caller must arrange a ``check()``.
-    mutating func hold() -> (waits: Bool, needsCheck: Bool) {
+    mutating func delay() -> (waits: Bool, needsCheck: Bool) {
         guard answeredCount > 0 else { return (false, false) }
         continuedCount = continuedCount ?? 0
         return (true, arrangeCheck())
     }
 
-    /// Returns whether the hold ends. It does when all tasks have run. In a large crowd half of them are enough, so that the node
+    /// Returns whether the delay ends. It does when all tasks have run. In a large crowd half of them are enough, so that the node
     /// works while the others run.
     mutating func noteContinued() -> Bool {
         answeredCount = max(answeredCount - 1, 0)
@@ -37,7 +37,7 @@ struct BatchHoldRules {
     }
 
     /// Call it ``checkInterval`` after it was asked for.
-    mutating func check() -> (endsHold: Bool, needsCheck: Bool) {
+    mutating func check() -> (endsDelay: Bool, needsCheck: Bool) {
         isCheckDue = false
         guard endsAtCheck else { return (false, continuedCount != nil && arrangeCheck()) }
         // These tasks do not get to run, perhaps because their actor is busy. They must not delay the next batch too.
@@ -59,10 +59,10 @@ struct BatchHoldRules {
     }
 }
 
-/// Holds a node's new batches back, as the ``BatchHoldRules`` say. Any thread may use it.
-final class BatchHold: Sendable {
+/// Delays a node's new batches, as the ``BatchDelayRules`` say. Any thread may use it.
+final class BatchDelay: Sendable {
     private struct State {
-        var rules = BatchHoldRules()
+        var rules = BatchDelayRules()
         var releases: [Block] = []
     }
 
@@ -81,9 +81,9 @@ final class BatchHold: Sendable {
 
     /// Calls `release` when a new batch may go to the node, which usually is at once.
     @inline(__always)
-    func hold(until release: @escaping @Sendable () -> Void) {
+    func delay(until release: @escaping @Sendable () -> Void) {
         let (waits, needsCheck) = state.withLock { state in
-            let decision = state.rules.hold()
+            let decision = state.rules.delay()
             if decision.waits { state.releases.append(Block(release)) }
             return decision
         }
@@ -91,12 +91,12 @@ final class BatchHold: Sendable {
         if !waits { release() }
     }
 
-    private func checkLater() { loop.after(BatchHoldRules.checkInterval, Block { [self] in check() }) }
+    private func checkLater() { loop.after(BatchDelayRules.checkInterval, Block { [self] in check() }) }
 
     private func check() {
         let (releases, needsCheck) = state.withLock { state in
-            let (endsHold, needsCheck) = state.rules.check()
-            return (endsHold ? exchange(&state.releases, with: []) : [], needsCheck)
+            let (endsDelay, needsCheck) = state.rules.check()
+            return (endsDelay ? exchange(&state.releases, with: []) : [], needsCheck)
         }
         for release in releases { release.activate() }
         if needsCheck { checkLater() }

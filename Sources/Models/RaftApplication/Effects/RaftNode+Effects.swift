@@ -1,15 +1,13 @@
 public import Raft
 
-extension ApplicationNode {
+extension RaftNode where Machine: ReplicatedApplication {
     /// Runs the effects that the application asks for, whenever this node leads. Call it on every member. Returns when the
     /// task is cancelled, its service group shuts down, or the node has stopped. Running attempts are then cancelled, and
     /// get five seconds to end.
     ///
     /// An effect runs only after its entry is committed, and at least once. It is tried again with the same id after an error,
     /// with pauses from 0.1 to 30 seconds, and by the next leader if its end was not yet in the log. Effects begin in the
-    /// order in which they were requested, and one that fails does not hold up the others.
-    ///
-    /// A graceful shutdown of the service group also makes `whileLeader` return.
+    /// order in which they were requested, and one that fails does not delay the others.
     ///
     /// - Parameters:
     ///   - maximumConcurrent: how many attempts of each ``EffectLimits/queue`` may run at once. Repetitions get at most
@@ -34,12 +32,13 @@ extension ApplicationNode {
         _ perform: @escaping @Sendable (Machine.Effect, EffectID, EffectAttempt) async throws -> Void
     ) async throws(RaftError) {
         let runner = try EffectRunner(maximumConcurrent: maximumConcurrent, timeout: timeout)
-        guard setPerformer(runner.performer(on: raft, perform)) else {
+        let engine = applicationEngine
+        guard engine.setPerformer(runner.performer(on: engine.raft, perform)) else {
             throw RaftError(.invalidConfiguration, "performEffects is already running on this node; call it once")
         }
         await runner.run {
-            try? await endingAtShutdown { [raft] in _ = try? await raft.until { _ in false } }
-            setPerformer(nil)
+            try? await endingAtShutdown { _ = try? await self.until { _ in false } }
+            engine.setPerformer(nil)
         }
     }
 }

@@ -3,8 +3,8 @@ internal import RaftProtocol
 internal import RaftTransport
 
 /// Implements the methods of Protos/admin.proto for time, timers and effects.
-struct AgendaService<Machine: Application>: Sendable {
-    let node: ApplicationNode<Machine>
+struct AgendaService<Machine: ReplicatedApplication>: Sendable {
+    let node: ApplicationEngine<Machine>
     let audit: AuditLog
     /// Searches and encodes, so that commands need not wait for that.
     let loop: any Loop

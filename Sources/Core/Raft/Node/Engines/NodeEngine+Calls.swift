@@ -1,0 +1,79 @@
+// The calls of a program's node, translated for the node underneath.
+
+extension NodeEngine {
+    private func admittedEntry(_ command: Served.Command, for caller: String?) throws(RaftError) -> Replicated.Command {
+        if let refusal = admissionRefusal(of: command) { throw refusal }
+        return entry(command, for: caller)
+    }
+
+    // MARK: Writes
+
+    func write(
+        _ command: Served.Command, timeout: Duration, entry: AppliedEntry?
+    ) async throws(RaftError) -> Served.Output {
+        let written = try await raft.write(admittedEntry(command, for: nil), timeout: timeout, entry: entry)
+        return try output(in: written, for: nil)
+    }
+
+    /// `write` without a task. `completion` is called once, on any thread.
+    package func write(
+        _ command: Served.Command, for caller: String?, timeout: Duration, wantsID: Bool,
+        completion: @escaping @Sendable (Result<(output: Served.Output, id: LogID?), RaftError>) -> Void
+    ) {
+        let entry: Replicated.Command
+        do { entry = try admittedEntry(command, for: caller) } catch { return completion(.failure(error)) }
+        raft.write(entry, timeout: timeout, wantsID: wantsID) { [self] result in
+            completion(
+                Result { () throws(RaftError) in
+                    let written = try result.get()
+                    return (try output(in: written.output, for: caller), written.id)
+                })
+        }
+    }
+
+    // MARK: Single attempts
+
+    func propose(_ command: Served.Command, options: ProposalOptions) async throws(RaftError) -> Served.Output {
+        try output(in: await raft.propose(admittedEntry(command, for: nil), options: options), for: nil)
+    }
+
+    /// `propose` without a task. `completion` is called once, on any thread.
+    package func propose(
+        _ command: Served.Command, for caller: String?, options: ProposalOptions,
+        completion: @escaping @Sendable (Result<Served.Output, RaftError>) -> Void
+    ) {
+        let entry: Replicated.Command
+        do { entry = try admittedEntry(command, for: caller) } catch { return completion(.failure(error)) }
+        raft.propose(entry, options: options) { [self] result in
+            completion(Result { () throws(RaftError) in try output(in: result.get(), for: caller) })
+        }
+    }
+
+    /// Proposes each command by itself, because those of a ``CommandGroup`` would get no time.
+    func propose(all commands: [Served.Command], options: ProposalOptions) async -> [Result<Served.Output, RaftError>] {
+        let (answers, continuation) = AsyncStream.makeStream(of: (Int, Result<Served.Output, RaftError>).self)
+        for (position, command) in commands.enumerated() {
+            propose(command, for: nil, options: options) { continuation.yield((position, $0)) }
+        }
+        // Only a cancellation ends the stream before the last answer.
+        let cancelled = RaftError(.cancelled, "the calling task was cancelled", outcome: .unknown)
+        var results = [Result<Served.Output, RaftError>](repeating: .failure(cancelled), count: commands.count)
+        for await (position, result) in answers.prefix(commands.count) { results[position] = result }
+        return results
+    }
+
+    // MARK: Reads
+
+    func makeRead(
+        _ repetition: ReadRepetition?, body: @escaping @Sendable (borrowing Served) -> Void,
+        failure: @escaping @Sendable (RaftError) -> Void
+    ) -> PendingCall {
+        raft.makeRead(repetition, body: { Self.read($0, body) }, failure: failure)
+    }
+
+    func makeIndexedRead(
+        _ body: @escaping RaftNode<Served>.IndexedRead, failure: @escaping @Sendable (RaftError) -> Void
+    ) -> PendingCall {
+        raft.makeIndexedRead({ machine, index in Self.read(machine) { body($0, index) } }, failure: failure)
+    }
+}
