@@ -7,11 +7,7 @@ builder:
         - Raft
         - RaftNodes
         - RaftActors
-        - RaftRuntime
-        - RaftEmbeddedNode
-        - RaftEmbedding
         - RaftApplication
-        - RaftCodable
         - RaftSimulation
         - RaftStorage
         - RaftTransport
@@ -24,6 +20,6 @@ builder:
         - RaftServer
         - RaftGroups
         - RaftHistory
-        - RaftHosting
+        - RaftProcess
         - RaftProtocol
         - RaftRouting

@@ -198,6 +198,7 @@ let examples = [
     runtimeExample("Actors/JobQueue", "RaftActors"),
     runtimeExample("Actors/Bank", "RaftActors"),
     runtimeExample("StateMachines/Durable", "RaftNodes"),
+    runtimeExample("StateMachines/Reminders", "RaftNodes"),
     runtimeExample("StateMachines/Upgrade", "RaftNodes"),
     example("StateMachines/InMemory", ["Raft"]),
     example("StateMachines/OwnTransport", ["RaftTransport"]),
@@ -236,7 +237,7 @@ package.targets += [
     tests(of: "RaftMetrics", ["MetricsTestKit"]),
     tests(of: "RaftTracing", ["InMemoryTracing", "RaftActors"]),
     tests(of: "RaftProcess"),
-    tests(of: "RaftNodes", ["DurableExample"]),
+    tests(of: "RaftNodes", ["DurableExample", "RemindersExample"]),
     tests(of: "RaftCommandLine"),
     tests(of: "RaftActors", ["CProtobufSpy", "NIOEmbedded"]),
     tests("RuntimeTests", ["RaftActors"]),  // Nodes, hosts and clients over TLS.

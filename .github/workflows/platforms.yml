@@ -40,7 +40,7 @@ jobs:
       - run: brew install pkgconf openssl@3 protobuf-c lmdb sqlite
       - run: ulimit -n 10240 && swift test
         env:
-          RAFT_TEST_TARGETS: RaftPlatformTests,RaftTests,PaperTests,RaftStorageTests,RaftCodableTests,RaftApplicationTests,RaftSimulationTests,RaftTransportTests,RaftClientTests,RaftKeyValueTests,RaftRuntimeTests,ExamplesTests
+          RAFT_TEST_TARGETS: RaftPlatformTests,RaftTests,PaperTests,RaftStorageTests,CodingTests,RaftApplicationTests,RaftSimulationTests,RaftTransportTests,RaftClientTests,RaftKeyValueTests,RuntimeTests,ExamplesTests
       - run: swift build --product raft
       - run: .ci/checks/dev-cluster .build/debug/raft
 

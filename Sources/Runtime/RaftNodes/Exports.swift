@@ -16,8 +16,10 @@
 @_exported public import struct RaftProcess.BackupSettings
 @_exported public import struct RaftProcess.ProcessOptions
 @_exported public import struct RaftRouting.AdminClient
+@_exported public import protocol RaftRouting.ClusterAdministration
 @_exported public import struct RaftRouting.RaftClientError
 @_exported public import struct RaftRouting.RaftClientOptions
+@_exported public import func RaftRouting.withAdminClient
 @_exported public import struct RaftTransport.IdentityFile
 @_exported public import struct RaftTransport.PeerListener
 @_exported public import struct RaftTransport.Principal

@@ -39,7 +39,7 @@ struct GettingStartedTests {
     @Test("The program in the article about changing a program is one that is compiled")
     func upgrades() throws {
         let article = try Self.text("docs/library/change-your-program.md")
-        let source = "Tests/Models/RaftCodableTests/Orders.swift"
+        let source = "Tests/Core/CodingTests/Orders.swift"
         #expect(
             article.contains("`Orders.swift`:\n\n```swift\n\(try Self.text(source))```\n"),
             "copy \(source) to the article")

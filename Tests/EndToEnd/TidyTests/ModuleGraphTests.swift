@@ -25,12 +25,11 @@ struct ModuleGraphTests {
         "A product compiles nothing that its users do not need",
         arguments: [
             ("Raft", "Raft(?!Platform).|NIO|Proto|SSL"),
-            ("RaftNodes", "Groups|Application|Embedding|Actors|KeyValue|Etcd|RaftClient|LMDB|HTTP2|Simulation"),
-            ("RaftRuntime", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation|CommandLine|ArgumentParser"),
+            ("RaftNodes", "Groups|Actors|KeyValue|Etcd|RaftClient|LMDB|HTTP2|Simulation"),
             ("RaftActors", "KeyValue|Etcd|RaftClient|LMDB|IndexPages|HTTP2|Simulation"),
-            ("RaftHosting", "RaftRouting|RaftApplication|RaftGroups"),
+            ("RaftProcess", "RaftRouting|RaftApplication|RaftGroups"),
             ("RaftClient", "Etcd|LMDB|RaftStorage"),
-            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftEmbedd"),
+            ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftNodes"),
             ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
             ("RaftAdminCommand", "RaftKeyValue$|Etcd|RaftClient|RaftServer|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftCommand", "Simulation|DropUnsynced"),
@@ -41,11 +40,11 @@ struct ModuleGraphTests {
         #expect(all.filter { $0.contains(pattern) } == [])
     }
 
-    @Test("RaftNodes passes on only plain Raft as whole modules")
+    @Test("RaftNodes passes on only Raft and its applications as whole modules")
     func plainExports() throws {
         let lines = try #require(modules["RaftNodes"]).flatMap(\.lines)
         let whole = lines.compactMap { $0.wholeMatch(of: /@_exported public import (\w+)/)?.1 }
-        #expect(whole == ["Logging", "Raft", "RaftCodable"])
+        #expect(whole == ["Logging", "Raft", "RaftApplication"])
     }
 
     /// SwiftPM lets a module import whatever happens to be built before it.

@@ -130,8 +130,8 @@ struct TidyTests {
     @Test("The modules that speak to other members read and write no protobuf fields by hand")
     func protobufByHand() {
         let folders = [
-            "Sources/Network/RaftTransport", "Sources/Runtime/RaftHosting", "Sources/Runtime/RaftEmbeddedNode",
-            "Sources/Runtime/RaftEmbedding",
+            "Sources/Network/RaftTransport", "Sources/Runtime/RaftProcess", "Sources/Runtime/RaftNodes",
+            "Sources/Runtime/RaftActors",
         ]
         for file in folders.flatMap({ SourceFile.all(under: $0) }) {
             for (number, text) in file.code where text.contains("WireWriter") || text.contains("PlainReader") {

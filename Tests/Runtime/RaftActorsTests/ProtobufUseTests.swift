@@ -59,7 +59,7 @@ struct ProtobufUseTests {
         }
     }
 
-    /// RaftServerTests and RaftRuntimeTests check that the registered methods are the declared ones.
+    /// RaftServerTests and RuntimeTests check that the registered methods are the declared ones.
     @Test("That holds for the request and the response of each method that a member may call")
     func everyMethod() throws {
         try consensus()

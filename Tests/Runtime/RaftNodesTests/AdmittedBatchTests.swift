@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftNodes
 
-/// RaftRuntimeTests and RaftNodesTests run whole nodes.
+/// RuntimeTests run whole nodes.
 @Suite("The commands of a call")
 struct AdmittedBatchTests {
     @Test("A later refusal lands at the position that its command has in the call")

@@ -107,7 +107,7 @@ struct ReplayTests {
 
     @Test("A recovery checks its replay, too")
     func recovery() async throws {
-        let members: InitialMembers = [1: "127.0.0.1:9", 2: try RaftRuntimeTests().freeAddresses(1)[0]]
+        let members: InitialMembers = [1: "127.0.0.1:9", 2: try DurableNodeTests().freeAddresses(1)[0]]
         // The second member never runs, so a mark has to be made up.
         let status = try await lab.run(members: members) { node in
             try await node.until { $0.durableIndex >= 1 }

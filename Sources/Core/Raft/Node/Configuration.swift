@@ -33,7 +33,7 @@ public struct Configuration: Sendable {
     var derivesTiming: Bool { !environment.hasOwnTiming && timingBounds != nil }
 
     /// Whether this node, as leader, raises the version of the cluster (``ClusterVersion``) and of the program's
-    /// commands (``applicationVersion``) by itself, once every member supports the next one. In RaftRuntime,
+    /// commands (``applicationVersion``) by itself, once every member supports the next one. In RaftNodes,
     /// `RAFT_HOLD_CLUSTER_VERSION=1` makes the default false.
     ///
     /// Set it to false on all members before an upgrade that you may want to roll back: see
@@ -47,7 +47,7 @@ public struct Configuration: Sendable {
     /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values
     /// on purpose. See `docs/library/state-machines.md`.
     public var comparesCodableStates = true
-    /// Whether a node of RaftRuntime starts, with a warning, although its log leads to another state than in its last
+    /// Whether a node of RaftNodes starts, with a warning, although its log leads to another state than in its last
     /// run, or its program does not fit the last one. Members whose snapshots cover the changed entries keep the
     /// earlier state. `docs/reference/safeguards.md` describes these checks.
     public var acceptsChangedReplay = false

@@ -37,7 +37,7 @@ package struct NodeEnvironment: Sendable {
     package var applyMarks: ApplyMarks?
     /// Nil if nothing notices traps.
     package var traps: TrapLedger?
-    /// What RaftHosting needs to save a backup of this node.
+    /// What RaftProcess needs to save a backup of this node.
     package var backupParts: (any Sendable)?
 
     // MARK: The state machine

@@ -109,11 +109,11 @@ extension ActorGroup.Output {
 }
 
 extension RaftNode {
-    /// Makes one attempt to send a message to an actor of this group, and returns its reply.
+    /// Sends a message to an actor of a single group, and returns its reply. The retries and errors are those of `write`.
     @discardableResult
-    package func send<Service, Message: ActorMessage>(
-        _ message: Message, to id: String, options: ProposalOptions = ProposalOptions(forwarding: .toLeader())
+    public func send<Service, Message: ActorMessage>(
+        _ message: Message, to id: String, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> Message.Reply where Machine == ActorGroup<Service> {
-        try await propose(Machine.Command(message, to: id), options: options).reply(to: Message.self)
+        try await write(Machine.Command(message, to: id), timeout: timeout).reply(to: Message.self)
     }
 }

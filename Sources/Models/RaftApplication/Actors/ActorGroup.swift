@@ -3,7 +3,7 @@ public import Raft
 /// The ``ReplicatedApplication`` that holds the actors of one Raft group. Hosts make their own. Give one to a `TestCluster` or a
 /// single node, and it holds all actors.
 ///
-/// To run actors on nodes, pass `application: ActorGroup<Shop>()` to `withRaftNode`, and call
+/// To run actors on nodes, pass `machine: ActorGroup<Shop>()` to `withRaftNode`, and call
 /// `options.clients.allowActors()`. In `configure`, set `applicationVersion` to the service's `version`. Then call the
 /// actors with `ClusterClient.actor` or `node.send(_:to:)`.
 public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable {

@@ -8,7 +8,7 @@ internal import RaftCommandLine
 /// The exit codes are those of `raft`, also for a `RaftClientError` that one of your commands throws. An argument that
 /// is not UTF-8 is wrong usage.
 ///
-/// The product `RaftActors` re-exports `RaftRuntime`, `RaftNodes` and `ArgumentParser`. `--version` prints the service's `version`,
+/// The product `RaftActors` re-exports `RaftNodes` and `ArgumentParser`. `--version` prints the service's `version`,
 /// the release of swift-raft and the build of the program.
 public protocol ActorProgram: ActorService {
     /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that

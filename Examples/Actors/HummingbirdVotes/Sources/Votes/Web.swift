@@ -3,9 +3,6 @@ import HTTPTypes
 import Hummingbird
 import RaftActors
 
-// Both modules have an `Application`. With this line it is Hummingbird's; the other is `RaftApplication.Application`.
-import struct Hummingbird.Application
-
 /// An HTTP front that fits any service of actors. It has no state, so any number of them can run.
 ///
 /// - `POST /KIND/ID/NAME` sends the message in the body. With the header `Idempotency-Key`, a repetition gets the first reply.

@@ -1,13 +1,13 @@
 import Foundation
-import RaftPlatform
 import RaftActors
+import RaftPlatform
 import RaftStorage
 import ServiceLifecycle
 import TestSupport
 import Testing
 
 @Suite("One call runs a durable node", .live, .timeLimit(.minutes(20)))
-struct RaftRuntimeTests {
+struct DurableNodeTests {
     private struct Enough: Error {}
 
     @Test("A later start of the same program finds what the first one wrote")
