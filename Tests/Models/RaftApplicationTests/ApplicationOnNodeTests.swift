@@ -77,8 +77,8 @@ struct ApplicationOnNodeTests {
         try await withNodes(Till()) { leader, follower in
             let error = await #expect(throws: RaftError.self) { try await follower.propose(.init(amount: 1)) }
             #expect(error?.code == .notLeader)
-            #expect(
-                try await follower.propose(.init(amount: 1), options: .init(forwarding: .toLeader())) == .success(1))
+            let output = try await follower.propose(.init(amount: 1), options: .init(forwarding: .toLeader()))
+            #expect(output == .success(1))
             #expect(try await leader.read { $0.total } == 1)
         }
     }

@@ -39,7 +39,12 @@ struct EncodedRunTests {
         var machine = HostedApplication(Group())
         var outputs: [HostedOutput<Group.Output>] = []
         try machine.apply(CommandBatch([entries], applying: [], failure: failure), into: &outputs)
-        return outputs.reduce(into: []) { $1.encode(into: &$0) }
+        return try encoded(outputs)
+    }
+
+    private func encoded(_ outputs: [HostedOutput<Group.Output>]) throws -> [UInt8] {
+        let codec = try #require(OutputCodec<HostedOutput<Group.Output>>.found)
+        return outputs.flatMap(codec.encode)
     }
 
     @Test("The replies are those of the single commands, also for callers that are equal only as strings")
@@ -54,10 +59,11 @@ struct EncodedRunTests {
         entries.insert(Hosted(.upkeep(LeaderTime(nanoseconds: 5), done: []), requiredVersion: 0), at: 4)
 
         var single = HostedApplication(Group())
-        var expected: [UInt8] = []
+        var outputs: [HostedOutput<Group.Output>] = []
         for (number, entry) in entries.enumerated() {
-            try single.apply(entry, at: LogID(term: 1, index: LogIndex(UInt64(number + 1)))).encode(into: &expected)
+            outputs.append(try single.apply(entry, at: LogID(term: 1, index: LogIndex(UInt64(number + 1)))))
         }
+        let expected = try encoded(outputs)
         #expect(try apply(entries.map(payload)) == expected)
     }
 

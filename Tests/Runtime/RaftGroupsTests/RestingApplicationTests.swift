@@ -101,7 +101,7 @@ private final class BellLab {
     func node(_ id: NodeID) -> ApplicationEngine<Bell>? { owners[id]?.nodes.withLock { $0["a"] } }
 
     func leader() throws -> ApplicationEngine<Bell> {
-        try #require(hosts.keys.compactMap(node).first { $0.status.role == .leader })
+        try #require(hosts.keys.compactMap(node).first { $0.raft.status.role == .leader })
     }
 
     /// Lets time pass, and returns whether the condition has ended that.
@@ -141,18 +141,18 @@ struct RestingApplicationTests {
     func timer() throws {
         let lab = try BellLab()
         let leader = try lab.set(seconds: 45)
-        let hasWoken = lab.pass(39) { !leader.status.isResting }
+        let hasWoken = lab.pass(39) { !leader.raft.status.isResting }
         #expect(!hasWoken)
         lab.pass(2)
         #expect(lab.ringCounts == [1, 1, 1])
         lab.pass(3)
-        #expect(leader.status.isResting)
+        #expect(leader.raft.status.isResting)
     }
 
     @Test("A timer fires without any call after the resting leader was lost")
     func lostLeader() throws {
         let lab = try BellLab()
-        let leader = try lab.set(seconds: 20).status.id
+        let leader = try lab.set(seconds: 20).raft.status.id
         lab.wires.dark.insert(leader)
         lab.pass(17)
         #expect(lab.ringCounts.sorted() == [0, 1, 1])
@@ -176,7 +176,7 @@ struct RestingApplicationTests {
         for id in [1, 2, 3] as [NodeID] {
             try lab.restart(id)
             lab.pass(10)
-            #expect(try lab.leader().status.applicationVersion == (id == 3 ? 2 : 0))
+            #expect(try lab.leader().raft.status.applicationVersion == (id == 3 ? 2 : 0))
         }
         lab.pass(6)
         #expect(lab.ringCounts == [1, 1, 1])
@@ -220,7 +220,7 @@ struct RestingApplicationTests {
         let reports = lab.lines.withLock { $0.filter { $0.contains("the replaced state") } }
         #expect(hasStoppedServing && lab.ringCounts == [0, 0, 0] && lab.node(odd)?.raft.gate.isOpen == true)
         #expect(reports.count == 1 && reports[0].hasSuffix("state.ringCount"), "\(reports)")
-        let status = try lab.leader().status
+        let status = try lab.leader().raft.status
         #expect(status.differingMembers == [] && status.isResting)
     }
 
@@ -234,7 +234,7 @@ struct RestingApplicationTests {
             return lab.pass(5) { !lab.outvoted.isEmpty }
         }
         try #require(isDecided)
-        let leader = try lab.leader().status.id
+        let leader = try lab.leader().raft.status.id
         let third = try #require(Set<NodeID>([1, 2, 3]).subtracting(lab.outvoted + [leader]).first)
         if losesLeader { lab.wires.dark.insert(leader) }
         let hasLostMajority = lab.pass(20) { lab.outvoted.count > 1 }
@@ -244,7 +244,7 @@ struct RestingApplicationTests {
         for _ in 0..<3 { _ = try lab.set(seconds: 999) }
         #expect(Set(lab.ringCounts) == [(losesLeader ? third : leader).rawValue])
         #expect(lab.lines.withLock { $0.count { $0.contains("is set aside in") } } == 2)
-        #expect(try lab.leader().status.isResting)
+        #expect(try lab.leader().raft.status.isResting)
     }
 }
 

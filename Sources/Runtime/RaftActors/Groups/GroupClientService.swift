@@ -110,8 +110,10 @@ package final class GroupClientService<Engine: ServingEngine>: Sendable {
 
     private func route(_ admitted: GroupCall) {
         // The caller may know only this host, so a replica that cannot serve must name another one, too.
-        guard let (node, loop) = replicas.serving(admitted.request.group), node.raft.gate.refusal == nil
+        guard let replica = replicas.serving(admitted.request.group), replica.node.raft.gate.refusal == nil
         else { return redirect(admitted) }
+        let node = replica.node
+        let loop = replica.clientLoop
         let (isMember, leader) = node.raft.withStatus { ($0.role != .stopped && !$0.isRemoved, $0.leader?.id) }
         guard isMember else { return redirect(admitted) }
         if leader == nil, admitted.isWrite {
