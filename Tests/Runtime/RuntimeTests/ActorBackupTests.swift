@@ -93,7 +93,7 @@ struct ActorBackupTests {
         try await host(1, backsUp: true) { host in
             let receivers = try (0..<Relay.groupCount).map {
                 let node = try host.raft.group("actors-\($0)-of-\(Relay.groupCount)")
-                return try #require(node.batchReceiver as? MessageReceiver<ActorGroup<Relay>>)
+                return try #require(node.applicationEngine.batchReceiver as? MessageReceiver<ActorGroup<Relay>>)
             }
             let runner = host.actor(Runner.self, "0")
             try await runner.send(Pass(baton: 0), timeout: patience)

@@ -1,7 +1,8 @@
 import Foundation
-import RaftActors
 import TestSupport
 import Testing
+
+@testable import RaftActors
 
 private struct Purse: ReplicatedActor {
     static let kind = "purse"

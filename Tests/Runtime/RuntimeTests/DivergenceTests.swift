@@ -52,7 +52,7 @@ struct DivergenceTests {
             }
             let client = try ClusterClient<Tickets>(endpoints: Array(members.values), tls: lab.files(9))
             let ticket = try #require(try await client.write(.init(), timeout: .seconds(300)))
-            let index = try await nodes[2].until(.local) { $0.sold.contains(ticket) }
+            let index = try await nodes[2].state.until(.local) { $0.sold.contains(ticket) }
             try await until { $0.comparedIndex >= index }
             #expect(nodes.allSatisfy { $0.status.differingMembers.isEmpty })
 

@@ -222,3 +222,7 @@ private final class MappedFile {
 
     deinit { memory.deallocate() }
 }
+
+extension ApplicationEngine {
+    var status: NodeStatus { raft.status }
+}
