@@ -307,6 +307,27 @@ if buildsCompatibility {
     package.targets += [compatibilityTests].located(in: "Tests/EndToEnd")
 }
 
+// MARK: The benchmarks
+
+// They need Linux. Users and tests do not build them.
+if Context.environment["RAFT_BENCHMARKS"] != nil {
+    package.products += [
+        .executable(name: "raft-benchmark", targets: ["RaftBenchmark"]),
+        .executable(name: "actor-benchmark", targets: ["ActorBenchmark"]),
+        .executable(name: "vote-benchmark", targets: ["VoteBenchmark"]),
+    ]
+    package.targets += [
+        .target(name: "CBareTLS", dependencies: ["COpenSSL"]),  // A baseline: bare OpenSSL.
+        library("Benchmarking", ["RaftClient", "CBareTLS", "NIOHPACK"]),  // Processes, load, baselines and statistics.
+        program("RaftBenchmark", ["Benchmarking", "RaftActors"]),  // One folder for each command.
+        program("ActorBenchmark", ["RaftActors"]),
+        // It is the program of the manual, so it sees only what is public.
+        .executableTarget(
+            name: "VoteBenchmark", dependencies: ["RaftNodes"], packageAccess: false, swiftSettings: settings),
+    ].located(in: "Benchmarks/Sources")
+    package.targets += [tests(of: "Benchmarking")].located(in: "Benchmarks/Tests")
+}
+
 // MARK: The choice of tests
 
 /// What `swift test` builds and runs.

@@ -9,12 +9,7 @@ enum ActorBenchmark {
           calls [8] [1024,1]        increments at three host processes, for N seconds with each number of callers; needs Linux.
                                     It prints JSON. The variable GROUP_COUNT sets the number of groups
           crowd [1000000]           the restart, a message and the snapshots of one host with N actors; needs Linux
-          instructions [4096]       of a typed message and a Codable enum, through a host's client; needs valgrind and strip
-          node-instructions [4096]  the same, proposed at the leader's replica, without routing and sessions
-          growth [20000]            a message and a snapshot beside N and ten times as many timers or keys, and beside watchers
           memory [250000]           the bytes of an idle actor, on one host with N actors
-          messages [10000000]       processor time and memory for N messages between actors, at three host processes; needs Linux
-          rate [3]                  messages and raw commands a second on three hosts, for N seconds each
 
         Data goes to a temporary folder in the current one. Hosts listen on 127.0.0.1:22101 to 22103.
         """
@@ -28,10 +23,6 @@ enum ActorBenchmark {
 
     private static func run(_ arguments: [String]) async throws {
         let count = arguments.dropFirst().first.map { Int($0) ?? 0 }
-        // The process that runs under valgrind.
-        if arguments.count == 3, let work = Instructions.Work(rawValue: arguments[0]), let count {
-            return try await Instructions(site: Site(path: arguments[2])).perform(work, count)
-        }
         // A process that `calls` has started.
         if arguments.count == 3, arguments[0] == "host", let id = UInt64(arguments[1]) {
             return try await Remote(site: Site(path: arguments[2])).serve(NodeID(id))
@@ -46,13 +37,7 @@ enum ActorBenchmark {
             let callerCounts = arguments.count == 3 ? try numbers(arguments[2]) : [1024, 1]
             try await Remote(site: site).measure(callerCounts: callerCounts, for: .seconds(count ?? 8))
         case "crowd": try await Crowd(site: site, actorCount: count ?? 1_000_000).measure()
-        case "instructions": try Instructions(site: site).compare(.message, with: .enumCase, count ?? 4096)
-        case "node-instructions":
-            try Instructions(site: site).compare(.messageAtNode, with: .enumCaseAtNode, count ?? 4096)
-        case "growth": try await Growth(path: site.path, count: count ?? 20_000).measure()
         case "memory": try await Memory(site: site).measure(actorCount: count ?? 250_000)
-        case "messages": try await Messages(site: site).measure(messageCount: count ?? 10_000_000)
-        case "rate": try await Rate(site: site, duration: .seconds(count ?? 3)).compare()
         default: throw Failure(usage)
         }
     }

@@ -60,16 +60,4 @@ struct Site {
             bootstrap: true, options: options, configure: configure, logger: logger
         ) { try await withActorHosts(service, count: count, beside: running + [$0], configure: configure, body) }
     }
-
-    func withThreeRawHosts<Value: Sendable>(
-        beside running: [RaftHost<RawCounter>] = [],
-        _ body: @escaping @Sendable ([RaftHost<RawCounter>]) async throws -> Value
-    ) async throws -> Value {
-        guard running.count < 3 else { return try await body(running) }
-        let id = NodeID(UInt64(running.count + 1))
-        return try await withRaftHost(
-            id: id, directory: newDirectory(), listen: address(id), tls: tls(id), hosts: hosts(3), options: options,
-            logger: logger, machine: { _ in RawCounter() },
-            { try await withThreeRawHosts(beside: running + [$0], body) })
-    }
 }

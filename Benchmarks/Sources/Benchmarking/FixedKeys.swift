@@ -1,33 +1,16 @@
 /// 16-byte keys, one for each number.
 ///
 /// The keys are not in the order of their numbers, because clients rarely write keys in order.
-public struct FixedKeys: Sendable {
-    public static let keyBytes = 16
-    public let count: Int
-    private var state: UInt64
+package enum FixedKeys {
+    package static let keyBytes = 16
 
-    /// - Parameters:
-    ///   - count: The number of different keys.
-    ///   - seed: Determines the sequence of random keys.
-    public init(count: Int, seed: UInt64) {
-        precondition(count > 0)
-        self.count = count
-        state = seed
-    }
-
-    /// Returns the key of a number below ``count``, as hexadecimal digits.
-    public static func key(_ number: Int) -> [UInt8] {
+    /// Returns the key of a number, as hexadecimal digits.
+    package static func key(_ number: Int) -> [UInt8] {
         let mixed = mix(UInt64(number))
         return (0..<keyBytes).map { place in
             let digit = UInt8(truncatingIfNeeded: mixed >> UInt64(60 - 4 * place)) & 15
             return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
         }
-    }
-
-    /// Returns a random key.
-    public mutating func draw() -> [UInt8] {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        return Self.key(Int(Self.mix(state) % UInt64(count)))
     }
 
     /// The mixing step of SplitMix64. Different numbers give different results.

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// TCP on 127.0.0.1.
-public enum Loopback {
+package enum Loopback {
     private static func address(_ port: UInt16, host: UInt32 = 0x7F00_0001) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -48,47 +48,13 @@ public enum Loopback {
         return file
     }
 
-    /// Connects from another address of this machine. Closing the socket resets the connection, so no state remains.
-    ///
-    /// - Parameter waits: Whether to wait until the connection is established. Each read then waits for at most ten
-    ///   seconds. Otherwise the connection is only begun.
-    static func connect(to port: UInt16, from host: UInt32, waits: Bool) -> Int32? {
-        guard let file = try? socket() else { return nil }
-        var linger = linger(l_onoff: 1, l_linger: 0)
-        setsockopt(file, SOL_SOCKET, SO_LINGER, &linger, socklen_t(MemoryLayout<Glibc.linger>.size))
-        if waits {
-            var patience = timeval(tv_sec: 10, tv_usec: 0)
-            setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
-        } else {
-            _ = fcntl(file, F_SETFL, O_NONBLOCK)
-        }
-        var from = address(0, host: host)
-        var to = address(port)
-        let size = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isConnected = withUnsafePointer(to: &from) { from in
-            withUnsafePointer(to: &to) { to in
-                from.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(file, $0, size) } == 0
-                    && (to.withMemoryRebound(to: sockaddr.self, capacity: 1) { Glibc.connect(file, $0, size) } == 0
-                        || errno == EINPROGRESS)
-            }
-        }
-        guard isConnected else {
-            close(file)
-            return nil
-        }
-        return file
-    }
-
-    /// Returns the address of an attacker: 127.0.0.2 and up.
-    static func attacker(_ number: Int) -> UInt32 { 0x7F00_0002 + UInt32(number) }
-
     static func tune(_ socket: Int32) {
         var one: Int32 = 1
         setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &one, socklen_t(MemoryLayout<Int32>.size))
     }
 
     /// Returns `count` different free ports.
-    public static func freePorts(_ count: Int) throws -> [UInt16] {
+    package static func freePorts(_ count: Int) throws -> [UInt16] {
         var sockets: [Int32] = []
         // All sockets stay open until the last port is chosen, so that no port is returned twice.
         defer { for socket in sockets { close(socket) } }

@@ -1,18 +1,18 @@
-public import RaftClient
+package import RaftClient
 internal import Synchronization
 
 /// Puts at a fixed rate, whether or not earlier puts were answered.
 ///
 /// Latencies are measured from the time at which a put was due, so a stall counts for every put that it delays.
-public final class PutLoad: Sendable {
+package final class PutLoad: Sendable {
     private struct State {
         var client: KeyValueClient
         var ledger = WriteLedger()
         var isStopped = false
     }
 
-    public let rate: Double
-    public let valueBytes: Int
+    package let rate: Double
+    package let valueBytes: Int
     private let timeout: Duration
     private let state: Mutex<State>
     private let clock = ContinuousClock()
@@ -21,7 +21,7 @@ public final class PutLoad: Sendable {
     /// - Parameters:
     ///   - rate: The number of puts per second, above 0.
     ///   - timeout: The timeout of each put.
-    public init(_ client: KeyValueClient, rate: Double, valueBytes: Int, timeout: Duration) {
+    package init(_ client: KeyValueClient, rate: Double, valueBytes: Int, timeout: Duration) {
         self.rate = rate
         self.valueBytes = max(valueBytes, Self.serialDigits)
         self.timeout = timeout
@@ -30,15 +30,15 @@ public final class PutLoad: Sendable {
     }
 
     /// The nanoseconds since this load was created. All times in the ledger are measured in this way.
-    public var now: Int64 { (clock.now - origin).nanoseconds }
+    package var now: Int64 { (clock.now - origin).nanoseconds }
 
     /// The puts that have ended so far.
-    public var ledger: WriteLedger { state.withLock { $0.ledger } }
+    package var ledger: WriteLedger { state.withLock { $0.ledger } }
 
     /// Makes all further puts through this client. Pending puts continue with the previous one.
     ///
     /// - Returns: The previous client. Close it when its puts have ended.
-    public func use(_ client: KeyValueClient) -> KeyValueClient {
+    package func use(_ client: KeyValueClient) -> KeyValueClient {
         state.withLock { state in
             defer { state.client = client }
             return state.client
@@ -46,10 +46,10 @@ public final class PutLoad: Sendable {
     }
 
     /// Makes no further puts.
-    public func stop() { state.withLock { $0.isStopped = true } }
+    package func stop() { state.withLock { $0.isStopped = true } }
 
     /// Runs until ``stop()`` is called and every put has its outcome.
-    public func run() async {
+    package func run() async {
         let start = now
         await withDiscardingTaskGroup { group in
             var next = 0
@@ -109,7 +109,7 @@ public final class PutLoad: Sendable {
     /// Reads back all keys that puts may have written.
     ///
     /// - Returns: The serial numbers that were found, and whether each has the value that was written.
-    public func readBack(_ client: KeyValueClient) async throws -> [Int: Bool] {
+    package func readBack(_ client: KeyValueClient) async throws -> [Int: Bool] {
         var found: [Int: Bool] = [:]
         var from = Array(Self.prefix.utf8)
         let end = Array("put.".utf8)  // The first key after all of them.

@@ -1,8 +1,8 @@
 /// Records the outcome of every write of a run, and compares it with what is stored at the end.
 ///
 /// Each write has its own key and a unique value, so it is always clear whether it was applied.
-public struct WriteLedger: Sendable {
-    public enum Outcome: Hashable, Sendable {
+package struct WriteLedger: Sendable {
+    package enum Outcome: Hashable, Sendable {
         /// The cluster acknowledged the write.
         case acknowledged
         /// The write was not applied and never will be. The value is the kind of the error.
@@ -11,14 +11,14 @@ public struct WriteLedger: Sendable {
         case unknown(String)
     }
 
-    public struct Write: Hashable, Sendable {
-        public var serial: Int
+    package struct Write: Hashable, Sendable {
+        package var serial: Int
         /// When the write was due according to the rate, in nanoseconds.
-        public var due: Int64
+        package var due: Int64
         /// When its outcome became known.
-        public var ended: Int64
-        public var outcome: Outcome
-        public init(serial: Int, due: Int64, ended: Int64, outcome: Outcome) {
+        package var ended: Int64
+        package var outcome: Outcome
+        package init(serial: Int, due: Int64, ended: Int64, outcome: Outcome) {
             self.serial = serial
             self.due = due
             self.ended = ended
@@ -26,13 +26,13 @@ public struct WriteLedger: Sendable {
         }
     }
 
-    public private(set) var writes: [Write] = []
+    package private(set) var writes: [Write] = []
     /// An example message for each kind of error.
-    public private(set) var samples: [String: String] = [:]
+    package private(set) var samples: [String: String] = [:]
 
-    public init() {}
+    package init() {}
 
-    public mutating func note(_ write: Write, message: String? = nil) {
+    package mutating func note(_ write: Write, message: String? = nil) {
         writes.append(write)
         switch write.outcome {
         case .acknowledged: break
@@ -43,35 +43,35 @@ public struct WriteLedger: Sendable {
     // MARK: During the run
 
     /// Returns the times from when a write was due to its acknowledgement, for the writes that were due in the window.
-    public func latencies(from start: Int64 = .min, to end: Int64 = .max) -> Times {
+    package func latencies(from start: Int64 = .min, to end: Int64 = .max) -> Times {
         Times(
             writes.filter { $0.outcome == .acknowledged && $0.due >= start && $0.due < end }.map { $0.ended - $0.due })
     }
 
     /// Returns the time of the first acknowledgement of a write that was due at `start` or later; nil if there is none
     /// yet.
-    public func firstAcknowledgement(dueFrom start: Int64) -> Int64? {
+    package func firstAcknowledgement(dueFrom start: Int64) -> Int64? {
         writes.lazy.filter { $0.outcome == .acknowledged && $0.due >= start }.map(\.ended).min()
     }
 
-    public var acknowledgedMoments: [Int64] { writes.filter { $0.outcome == .acknowledged }.map(\.ended) }
+    package var acknowledgedMoments: [Int64] { writes.filter { $0.outcome == .acknowledged }.map(\.ended) }
 
-    public struct ErrorCount: Codable, Hashable, Sendable {
-        public var kind: String
+    package struct ErrorCount: Codable, Hashable, Sendable {
+        package var kind: String
         /// `nothingHappened` or `unknown`.
-        public var outcome: String
-        public var count: Int
-        public var example: String?
+        package var outcome: String
+        package var count: Int
+        package var example: String?
 
         /// The error in one line, for people.
-        public var text: String {
+        package var text: String {
             let fate = outcome == "unknown" ? "may have been applied" : "not applied"
             return "\(count) × \(kind), \(fate), for example: \(example ?? "")"
         }
     }
 
     /// Returns the errors of writes that ended in the window, by kind and outcome.
-    public func errors(from start: Int64 = .min, to end: Int64 = .max) -> [ErrorCount] {
+    package func errors(from start: Int64 = .min, to end: Int64 = .max) -> [ErrorCount] {
         var counts: [Outcome: Int] = [:]
         for write in writes where write.ended >= start && write.ended < end {
             counts[write.outcome, default: 0] += 1
@@ -89,35 +89,35 @@ public struct WriteLedger: Sendable {
     // MARK: After the run
 
     /// The result of comparing all outcomes with the values that were read back.
-    public struct Verdict: Codable, Hashable, Sendable {
-        public var made = 0
-        public var acknowledged = 0
+    package struct Verdict: Codable, Hashable, Sendable {
+        package var made = 0
+        package var acknowledged = 0
         /// Acknowledged writes that are missing or have another value.
-        public var lost = 0
-        public var refused = 0
+        package var lost = 0
+        package var refused = 0
         /// Refused writes that were applied anyway.
-        public var refusedYetApplied = 0
-        public var unknown = 0
+        package var refusedYetApplied = 0
+        package var unknown = 0
         /// Writes with an unknown outcome that were applied, and that were not.
-        public var unknownApplied = 0
-        public var unknownNotApplied = 0
+        package var unknownApplied = 0
+        package var unknownNotApplied = 0
         /// Keys and values that no client wrote.
-        public var strange = 0
+        package var strange = 0
         /// The serial numbers of up to ten writes that are lost, were applied although refused, or are strange.
-        public var examples: [Int] = []
+        package var examples: [Int] = []
 
         /// The result in one line, for people.
-        public var text: String {
+        package var text: String {
             "\(made) puts: \(acknowledged) acknowledged (\(lost) lost); \(refused) refused (\(refusedYetApplied) applied anyway); \(unknown) with unknown outcome"
         }
 
-        public var isSound: Bool { lost == 0 && refusedYetApplied == 0 && strange == 0 }
+        package var isSound: Bool { lost == 0 && refusedYetApplied == 0 && strange == 0 }
     }
 
     /// Compares all outcomes with the values that were read back.
     ///
     /// - Parameter found: The serial numbers that were found, and whether each has the value that was written.
-    public func verdict(found: [Int: Bool]) -> Verdict {
+    package func verdict(found: [Int: Bool]) -> Verdict {
         var verdict = Verdict()
         var rest = found
         func example(_ serial: Int) { if verdict.examples.count < 10 { verdict.examples.append(serial) } }

@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
-#include <openssl/evp.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -213,34 +212,6 @@ int bare_tls_measure(const char *certificate, const char *key, const char *autho
     return problem ? -1 : 0;
 }
 
-int bare_aes_gcm_measure(size_t record_bytes, uint64_t stream_bytes, double *bytes_per_second) {
-    unsigned char key[16] = {1}, nonce[12] = {0}, head[5] = {23, 3, 3}, tag[16];
-    unsigned char *plain = calloc(1, record_bytes), *sealed = malloc(record_bytes + 16);
-    EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
-    int result = -1, count;
-    uint64_t done = 0, start;
-    if (!plain || !sealed || !context || EVP_EncryptInit_ex(context, EVP_aes_128_gcm(), NULL, key, nonce) != 1)
-        goto end;
-    start = now();
-    while (done < stream_bytes) {
-        memcpy(nonce, &done, sizeof done);
-        if (EVP_EncryptInit_ex(context, NULL, NULL, NULL, nonce) != 1
-            || EVP_EncryptUpdate(context, NULL, &count, head, sizeof head) != 1
-            || EVP_EncryptUpdate(context, sealed, &count, plain, (int)record_bytes) != 1
-            || EVP_EncryptFinal_ex(context, sealed + count, &count) != 1
-            || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, sizeof tag, tag) != 1)
-            goto end;
-        done += record_bytes;
-    }
-    *bytes_per_second = (double)done / ((double)(now() - start) / 1e9);
-    result = 0;
-end:
-    EVP_CIPHER_CTX_free(context);
-    free(plain);
-    free(sealed);
-    return result;
-}
-
 struct bare_tls_caller {
     SSL_CTX *context;
 };
@@ -269,25 +240,6 @@ void bare_tls_caller_free(struct bare_tls_caller *caller) {
     if (!caller) return;
     SSL_CTX_free(caller->context);
     free(caller);
-}
-
-enum bare_tls_end bare_tls_attempt(const struct bare_tls_caller *caller, int socket) {
-    enum bare_tls_end end = BARE_TLS_CUT_OFF;
-    char byte;
-    SSL *ssl = SSL_new(caller->context);
-    ERR_clear_error();
-    // In TLS 1.3, the client's handshake ends before the server has checked the certificate.
-    if (ssl && SSL_set_fd(ssl, socket) == 1) {
-        int code = SSL_connect(ssl);
-        if (code == 1) code = SSL_read(ssl, &byte, 1);
-        if (code == 1)
-            end = BARE_TLS_LET_IN;
-        else if (SSL_get_error(ssl, code) == SSL_ERROR_SSL)
-            end = BARE_TLS_REFUSED;
-    }
-    SSL_free(ssl);
-    ERR_clear_error();
-    return end;
 }
 
 struct bare_tls_stream *bare_tls_open(const struct bare_tls_caller *caller, int socket) {

@@ -11,13 +11,8 @@ struct RaftBenchmark: AsyncParsableCommand {
         commandName: "raft-benchmark",
         abstract: "Measure the performance of swift-raft, and compare it with the best that this machine can do.",
         subcommands: [
-            ApplyCommand.self, ClusterCommand.self, CodecCommand.self, CountedCommand.self, CountsCommand.self,
-            DurableCommand.self, FailoverCommand.self, FloodCommand.self, GroupHostCommand.self, GroupsCommand.self,
-            LogCommand.self, MailboxCommand.self,
-            MembershipCommand.self, NeighboursCommand.self, ReportCommand.self, ScaleCommand.self, ServiceCommand.self,
-            SnapshotCommand.self,
-            SnapshotMoveCommand.self, StallsCommand.self, SteadyCommand.self, TLSCommand.self, WaitersCommand.self,
-            WatchCommand.self,
+            ClusterCommand.self, DurableCommand.self, FailoverCommand.self, GroupHostCommand.self, GroupsCommand.self,
+            NeighboursCommand.self, SteadyCommand.self,
         ])
 
     static func main() async {
@@ -60,7 +55,7 @@ func numbers(_ list: String, of option: String, through limit: Int) throws -> [I
 /// The options of every command that starts `raft serve` processes.
 struct ClusterOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The `raft` program, built for release.", valueName: "path"))
-    var raft = "../.build/release/raft"
+    var raft = ".build/release/raft"
     @Option(
         help: ArgumentHelp(
             "The parent directory for certificates and data; it should be on a real disk. Default: the temporary directory.",
@@ -135,23 +130,6 @@ struct LoadOptions: ParsableArguments {
     var timeout: Duration { .seconds(1) * putTimeout }
 }
 
-/// The options of every command that measures one part of the system within this process.
-struct PassOptions: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "The number of passes. Each measures every part and then its baseline; the results are medians.",
-            valueName: "n"))
-    var passes = 5
-    @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
-    var output = OutputFormat.table
-
-    func validate() throws {
-        guard (1...1000).contains(passes) else { throw ValidationError("--passes \(passes): 1 to 1000") }
-    }
-
-    func print(_ report: some Encodable, _ text: String) throws { try output.print(report, text) }
-}
-
 /// The options of every command that compares this library with others.
 struct PeerOptions: ParsableArguments {
     @Option(
@@ -178,20 +156,5 @@ struct DirectoryOptions: ParsableArguments {
         try FileManager.default.createDirectory(
             atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         return try await body(directory)
-    }
-
-    /// Like ``withDirectory(_:)``, but with two connected members whose certificates are in the directory.
-    func withPair<Result>(_ body: (TransportPair) async throws -> Result) async throws -> Result {
-        try await withDirectory { directory in
-            let pair = try await TransportPair(in: directory)
-            do {
-                let result = try await body(pair)
-                await pair.close()
-                return result
-            } catch {
-                await pair.close()
-                throw error
-            }
-        }
     }
 }

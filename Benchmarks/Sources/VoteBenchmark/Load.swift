@@ -82,10 +82,9 @@ struct Load<Counter: VoteCounter> {
     private func vote(as caller: Int, until end: ContinuousClock.Instant) async throws -> Int {
         let node = settings.spread ? nodes[caller % nodes.count] : leader
         let vote = Counter.vote(name: "name-\(caller)", note: note)
-        var session = try await newSession()
         var count = 0
         while ContinuousClock.now < end {
-            try await cast(vote, at: node, in: &session)
+            try await cast(vote, at: node)
             count += 1
         }
         return count
@@ -93,34 +92,25 @@ struct Load<Counter: VoteCounter> {
 
     /// Returns the time of each call.
     private func voteLightly(until end: ContinuousClock.Instant) async throws -> [Duration] {
-        var session = try await newSession()
         var times: [Duration] = []
         while ContinuousClock.now < end {
             let start = ContinuousClock.now
-            try await cast(Counter.vote(name: "light", note: ""), at: leader, in: &session)
+            try await cast(Counter.vote(name: "light", note: ""), at: leader)
             times.append(.now - start)
             try await Task.sleep(for: .milliseconds(5))
         }
         return times
     }
 
-    private func newSession() async throws -> SessionNumbers? {
-        settings.call == .session ? SessionNumbers(try await leader.sessions.register()) : nil
-    }
-
     @inline(__always)
-    private func cast(_ vote: Counter.Command, at node: RaftNode<Counter>, in session: inout SessionNumbers?)
-        async throws
-    {
+    private func cast(_ vote: Counter.Command, at node: RaftNode<Counter>) async throws {
         if settings.tuning > 0 {
             _ = try await node.propose(vote)
         } else if settings.call == .write {
             try await node.write(vote)
         } else {
-            var options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader())
-            options.session = session?.next()
+            let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader())
             _ = try await node.propose(vote, options: options)
-            if let request = options.session { session?.answered(request.sequence) }
         }
     }
 

@@ -15,7 +15,7 @@ enum ElectionReasons {
 
 extension ServerCluster {
     /// What the running nodes have logged about the elections after a term.
-    public func electionReasons(afterTerm term: Int) throws -> [String] {
+    package func electionReasons(afterTerm term: Int) throws -> [String] {
         ElectionReasons.lines(
             in: try running.map { try String(contentsOfFile: $0.log, encoding: .utf8) }, afterTerm: term)
     }

@@ -5,23 +5,23 @@ internal import Glibc
 ///
 /// They use the certificates and the disk of a swift-raft cluster, and etcd's defaults: a heartbeat interval of 100 ms,
 /// an election timeout of 1000 ms, and a sync for every entry.
-public final class EtcdCluster {
+package final class EtcdCluster {
     private let processes: [Process]
-    public let generator: EtcdLoadGenerator
+    package let generator: EtcdLoadGenerator
     private let directory: String
 
     /// The paths of PEM files.
-    public struct Credentials: Sendable {
-        public var certificate: String
-        public var key: String
-        public var authority: String
+    package struct Credentials: Sendable {
+        package var certificate: String
+        package var key: String
+        package var authority: String
     }
 
     /// - Parameters:
     ///   - etcd: The path of the `etcd` program, version 3.5.18 or later.
     ///   - tool: The path of the `benchmark` program from etcd's source tree.
     ///   - directory: The directory for the data. It must not exist yet.
-    public init(etcd: String, tool: String, directory: String, _ credentials: Credentials) throws {
+    package init(etcd: String, tool: String, directory: String, _ credentials: Credentials) throws {
         self.directory = directory
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         let ports = try Loopback.freePorts(9)
@@ -65,10 +65,10 @@ public final class EtcdCluster {
     }
 
     /// The resources that all members have used so far.
-    public func usage() throws -> Program.Usage { try Program.usage(ofAll: processes.map(\.processIdentifier)) }
+    package func usage() throws -> Program.Usage { try Program.usage(ofAll: processes.map(\.processIdentifier)) }
 
     /// Kills the members and removes their data.
-    public func close() {
+    package func close() {
         for process in processes where process.isRunning { kill(process.processIdentifier, SIGKILL) }
         for process in processes { process.waitUntilExit() }
         try? FileManager.default.removeItem(atPath: directory)

@@ -1,23 +1,23 @@
 internal import Foundation
 
 /// The program `benchmark` from etcd's source tree, set up for one cluster that speaks etcd's protocol.
-public struct EtcdLoadGenerator: Sendable {
+package struct EtcdLoadGenerator: Sendable {
     let tool: String
     let endpoints: [String]
     let credentials: EtcdCluster.Credentials
 
     /// The results of etcd's load generator.
-    public struct Figures: Sendable {
-        public var perSecond: Double
-        public var p50Milliseconds: Double
-        public var p99Milliseconds: Double
+    package struct Figures: Sendable {
+        package var perSecond: Double
+        package var p50Milliseconds: Double
+        package var p99Milliseconds: Double
         /// Nil after too few calls.
-        public var p999Milliseconds: Double?
-        public var maximumMilliseconds: Double?
+        package var p999Milliseconds: Double?
+        package var maximumMilliseconds: Double?
     }
 
     /// Runs etcd's load generator, which calls the leader.
-    public func load(
+    package func load(
         _ arguments: [String], connections: Int, clients: Int
     ) throws -> (figures: Figures, processorTime: Double) {
         let run = try Program.run(

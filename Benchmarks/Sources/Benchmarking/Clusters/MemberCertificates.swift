@@ -1,4 +1,4 @@
-public import Raft
+package import Raft
 internal import RaftTransport
 
 extension BareTLS.Files {
@@ -6,7 +6,7 @@ extension BareTLS.Files {
     /// directory.
     ///
     /// - Returns: The files of each member, in the order of `members`.
-    public static func issue(
+    package static func issue(
         to members: [NodeID], of cluster: String, in directory: String
     ) throws -> [BareTLS.Files] {
         let authority = try CertificateAuthority(name: "raft benchmark")

@@ -1,26 +1,26 @@
 internal import Foundation
 
 /// A program that measures another Raft library: it runs three nodes in one process, and writes to them.
-public struct Peer: Sendable {
+package struct Peer: Sendable {
     /// The library's name in reports.
-    public let name: String
+    package let name: String
     private let path: String
     private let isOpenraft: Bool
 
     /// What the program shall write.
-    public struct Load: Sendable {
-        public var clients: Int
+    package struct Load: Sendable {
+        package var clients: Int
         /// The number of commands that openraft's benchmark writes. With 0 it writes for at least `seconds`, as the others do.
-        public var commands: Int
-        public var batch: Int
-        public var seconds: Double
-        public var valueSize: Int
+        package var commands: Int
+        package var batch: Int
+        package var seconds: Double
+        package var valueSize: Int
         /// A new directory for the nodes' logs. With nil, they are in memory.
-        public var directory: String?
+        package var directory: String?
         /// Further arguments that only this program knows.
-        public var more: [String] = []
+        package var more: [String] = []
 
-        public init(
+        package init(
             clients: Int, commands: Int = 0, batch: Int = 1, seconds: Double, valueSize: Int, directory: String? = nil
         ) {
             self.clients = clients
@@ -33,7 +33,7 @@ public struct Peer: Sendable {
     }
 
     /// - Parameter argument: NAME=PATH, with the path of a program like those in the folder `Peers`.
-    public init(_ argument: String) throws {
+    package init(_ argument: String) throws {
         let parts = argument.split(separator: "=", maxSplits: 1)
         guard parts.count == 2, !argument.hasPrefix("=") else {
             throw BenchmarkError("\"\(argument)\" is not NAME=PATH")
@@ -42,7 +42,7 @@ public struct Peer: Sendable {
     }
 
     /// - Parameter path: The program `bench` of `benchmarks/minimal` in openraft's source tree.
-    public static func openraft(_ path: String) throws -> Peer {
+    package static func openraft(_ path: String) throws -> Peer {
         try Peer(name: "openraft", path: path, isOpenraft: true)
     }
 
@@ -55,7 +55,7 @@ public struct Peer: Sendable {
     }
 
     /// Runs the program, and returns the commands per second that it measured.
-    public func commandsPerSecond(_ load: Load) throws -> Double {
+    package func commandsPerSecond(_ load: Load) throws -> Double {
         guard isOpenraft else { return try rate(with: arguments(load)) }
         // Its default of 16 threads is slower on a small machine, so the better of two settings counts.
         let coreCount = ProcessInfo.processInfo.activeProcessorCount

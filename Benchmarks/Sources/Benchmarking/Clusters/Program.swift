@@ -2,11 +2,11 @@ internal import Foundation
 internal import Glibc
 
 /// Runs other programs, and measures the resources that processes use.
-public enum Program {
-    public struct Run: Sendable {
-        public var output: String
+package enum Program {
+    package struct Run: Sendable {
+        package var output: String
         /// The processor time in seconds, in user mode and in the kernel.
-        public var processorTime: Double
+        package var processorTime: Double
     }
 
     /// Runs a program and waits until it ends.
@@ -14,7 +14,7 @@ public enum Program {
     /// Run only one at a time: the processor time is that of all child processes that end during the call.
     ///
     /// - Throws: ``BenchmarkError`` with the end of the output and of the messages, if the exit code is not 0.
-    public static func run(
+    package static func run(
         _ path: String, _ arguments: [String], environment: [String: String] = [:]
     ) throws -> Run {
         let process = Process()
@@ -44,18 +44,18 @@ public enum Program {
     }
 
     /// The resources that one or more processes have used.
-    public struct Usage: Hashable, Sendable {
+    package struct Usage: Hashable, Sendable {
         /// The processor time so far, in seconds.
-        public var processorTime: Double
+        package var processorTime: Double
         /// The current resident memory, and its maximum so far.
-        public var residentBytes: Int
-        public var peakBytes: Int
+        package var residentBytes: Int
+        package var peakBytes: Int
         /// The current anonymous memory. It excludes mapped files, which the system drops when it needs memory.
-        public var anonymousBytes: Int
+        package var anonymousBytes: Int
     }
 
     /// Returns the resources that a running process has used.
-    public static func usage(of pid: Int32) throws -> Usage {
+    package static func usage(of pid: Int32) throws -> Usage {
         let stat = try String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8)
         let status = try String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8)
         guard let usage = parse(stat: stat, status: status, ticksPerSecond: Double(sysconf(Int32(_SC_CLK_TCK)))) else {
@@ -93,7 +93,7 @@ public enum Program {
     private static func ofChildren() -> Double { processorTime(__rusage_who_t(RUSAGE_CHILDREN.rawValue)) }
 
     /// The processor time of this process so far, in seconds.
-    public static func processorTime() -> Double { processorTime(__rusage_who_t(RUSAGE_SELF.rawValue)) }
+    package static func processorTime() -> Double { processorTime(__rusage_who_t(RUSAGE_SELF.rawValue)) }
 
     private static func processorTime(_ who: __rusage_who_t) -> Double {
         var usage = rusage()

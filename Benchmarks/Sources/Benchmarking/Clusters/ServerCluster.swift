@@ -1,8 +1,8 @@
 internal import Foundation
 internal import Glibc
 internal import NIOPosix
-public import Raft
-public import RaftClient
+package import Raft
+package import RaftClient
 internal import RaftTransport
 internal import Synchronization
 
@@ -10,27 +10,27 @@ internal import Synchronization
 ///
 /// It has its own certificate authority, and one directory for all files, which is removed at the end. The processes
 /// end when this process ends, even if it crashes.
-public final class ServerCluster: Sendable {
-    public static let name = "benchmark"
+package final class ServerCluster: Sendable {
+    package static let name = "benchmark"
 
-    public struct Node: Sendable {
-        public let id: NodeID
-        public let port: UInt16
+    package struct Node: Sendable {
+        package let id: NodeID
+        package let port: UInt16
         /// The address at which others reach the node: its own port, or that of a proxy.
-        public let address: String
-        public let data: String
-        public let log: String
+        package let address: String
+        package let data: String
+        package let log: String
         fileprivate let arguments: [String]
         fileprivate let process: Process
         /// The standard input of the node, which stops when this pipe is closed.
         fileprivate let lifeline: Pipe
-        public var pid: Int32 { process.processIdentifier }
-        public var isRunning: Bool { process.isRunning }
+        package var pid: Int32 { process.processIdentifier }
+        package var isRunning: Bool { process.isRunning }
     }
 
-    public let directory: String
+    package let directory: String
     /// The path of the `raft` program.
-    public let raft: String
+    package let raft: String
     private let keeps: Bool
     private let authority: CertificateAuthority
     private let settings: [String]
@@ -43,11 +43,11 @@ public final class ServerCluster: Sendable {
     ///   - parent: The parent of the cluster's directory; nil for the temporary directory.
     ///   - keeps: Whether to keep the directory at the end.
     ///   - settings: Options for every node.
-    public init(raft: String, in parent: String?, keeps: Bool, settings: [String] = []) throws {
+    package init(raft: String, in parent: String?, keeps: Bool, settings: [String] = []) throws {
         let path = URL(fileURLWithPath: raft).standardizedFileURL.path
         guard FileManager.default.isExecutableFile(atPath: path) else {
             throw BenchmarkError(
-                "no program at \(path); build it with `swift build -c release --static-swift-stdlib --product raft` in the parent folder, or pass its path with --raft"
+                "no program at \(path); build it with `swift build -c release --static-swift-stdlib --product raft`, or pass its path with --raft"
             )
         }
         self.raft = path
@@ -75,26 +75,26 @@ public final class ServerCluster: Sendable {
     private func key(_ name: String) -> String { "\(directory)/\(name)-key.pem" }
 
     /// Measures the baselines of this machine, with a certificate like those of the nodes.
-    public func floors(streamBytes: Int = 512 << 20) throws -> Floors {
+    package func floors(streamBytes: Int = 512 << 20) throws -> Floors {
         try Floors.measure(
             in: directory, certificate: certificate("floor"), key: key("floor"), authority: certificate("ca"),
             streamBytes: streamBytes)
     }
 
     /// The certificate of a member that is never started. It is valid for servers and clients on this machine.
-    public var credentials: EtcdCluster.Credentials {
+    package var credentials: EtcdCluster.Credentials {
         .init(certificate: certificate("floor"), key: key("floor"), authority: certificate("ca"))
     }
 
     /// Sets up etcd's load generator, the program at `tool`, as a client of the running nodes.
-    public func generator(_ tool: String) -> EtcdLoadGenerator {
+    package func generator(_ tool: String) -> EtcdLoadGenerator {
         EtcdLoadGenerator(
             tool: tool, endpoints: running.map { "https://127.0.0.1:\($0.port)" },
             credentials: .init(certificate: certificate("client"), key: key("client"), authority: certificate("ca")))
     }
 
     /// Returns the environment variables with which the `raft` program finds the cluster.
-    public func environment() throws -> [String: String] {
+    package func environment() throws -> [String: String] {
         let path = directory + "/context.json"
         let context = Context(
             cluster: Self.name, endpoints: running.map { "127.0.0.1:\($0.port)" }, ca: "ca.pem",
@@ -117,18 +117,18 @@ public final class ServerCluster: Sendable {
     }
 
     /// The resources that all running nodes have used so far.
-    public func usage() throws -> Program.Usage { try Program.usage(ofAll: running.map(\.pid)) }
+    package func usage() throws -> Program.Usage { try Program.usage(ofAll: running.map(\.pid)) }
 
     // MARK: Nodes
 
-    public enum Start: Sendable {
+    package enum Start: Sendable {
         /// Starts as one of the initial members of a cluster. The ports are those of all members.
         case bootstrap([NodeID: UInt16])
         case join
     }
 
     /// Returns a free port for a new node.
-    public func takePort() throws -> UInt16 {
+    package func takePort() throws -> UInt16 {
         let port = ports.withLock { $0.popLast() }
         guard let port else { throw BenchmarkError("no free port is left") }
         return port
@@ -140,7 +140,7 @@ public final class ServerCluster: Sendable {
     ///   - advertised: The port at which others reach the node; nil for its own.
     ///   - flags: Further options for this node only.
     @discardableResult
-    public func start(
+    package func start(
         _ id: NodeID, _ start: Start, port: UInt16? = nil, advertised: UInt16? = nil, flags: [String] = []
     ) async throws -> Node {
         let port = try port ?? takePort()
@@ -193,7 +193,7 @@ public final class ServerCluster: Sendable {
     /// Starts the initial members of a cluster, each on its own port.
     ///
     /// - Parameter flags: Returns further options for one node.
-    public func bootstrap(_ ids: [NodeID], flags: (NodeID) -> [String] = { _ in [] }) async throws {
+    package func bootstrap(_ ids: [NodeID], flags: (NodeID) -> [String] = { _ in [] }) async throws {
         let ports = try Dictionary(uniqueKeysWithValues: ids.map { ($0, try takePort()) })
         for id in ids { try await start(id, .bootstrap(ports), port: ports[id], flags: flags(id)) }
     }
@@ -203,14 +203,14 @@ public final class ServerCluster: Sendable {
         return text.split(separator: "\n").last.map(String.init) ?? "it logged nothing"
     }
 
-    public func node(_ id: NodeID) -> Node? { nodes.withLock { $0[id] } }
+    package func node(_ id: NodeID) -> Node? { nodes.withLock { $0[id] } }
 
-    public var running: [Node] {
+    package var running: [Node] {
         nodes.withLock { $0.values.filter(\.isRunning).sorted { $0.id < $1.id } }
     }
 
     /// Stops a node cleanly, or kills it after 20 seconds, and removes its data unless everything is kept.
-    public func stop(_ id: NodeID) async throws {
+    package func stop(_ id: NodeID) async throws {
         guard let node = nodes.withLock({ $0.removeValue(forKey: id) }) else { return }
         node.process.terminate()
         let deadline = ContinuousClock.now + .seconds(20)
@@ -220,14 +220,14 @@ public final class ServerCluster: Sendable {
     }
 
     /// Kills a node, and waits until it has ended. Its data is kept.
-    public func kill(_ id: NodeID) async throws {
+    package func kill(_ id: NodeID) async throws {
         guard let node = node(id) else { throw BenchmarkError("there is no node \(id)") }
         Glibc.kill(node.pid, SIGKILL)
         while node.isRunning { try await Task.sleep(for: .milliseconds(1)) }
     }
 
     /// Starts a killed node again, with the same port and data.
-    public func restart(_ id: NodeID) async throws {
+    package func restart(_ id: NodeID) async throws {
         guard let node = node(id) else { throw BenchmarkError("there is no node \(id)") }
         // `launch` starts a new log file, because it waits for a line in it.
         try await launch(
@@ -235,7 +235,7 @@ public final class ServerCluster: Sendable {
     }
 
     /// Kills every node, and removes the directory unless it is kept.
-    public func close() async {
+    package func close() async {
         let left = nodes.withLock { nodes in
             defer { nodes = [:] }
             return Array(nodes.values)
@@ -258,7 +258,7 @@ public final class ServerCluster: Sendable {
     /// - Parameters:
     ///   - maximumPause: The maximum pause before the client tries again; nil for the default.
     ///   - timeout: The time for each call; nil for the default.
-    public func client(
+    package func client(
         _ endpoints: [String], usesSessions: Bool = false, maximumPause: Duration? = nil, timeout: Duration? = nil
     ) throws -> KeyValueClient {
         var options = RaftClientOptions()
@@ -274,7 +274,7 @@ public final class ServerCluster: Sendable {
     /// Creates a client with its own name and certificate.
     ///
     /// - Parameter timeout: The time for each call; nil for the default.
-    public func client(_ endpoints: [String], named name: String, timeout: Duration? = nil) throws -> KeyValueClient {
+    package func client(_ endpoints: [String], named name: String, timeout: Duration? = nil) throws -> KeyValueClient {
         _ = try certify(client: name)
         var options = RaftClientOptions()
         options.usesSessions = false
@@ -283,22 +283,12 @@ public final class ServerCluster: Sendable {
     }
 
     /// Returns the paths of a client's certificate and key, which are created at the first call.
-    public func certify(client name: String) throws -> (certificate: String, key: String) {
+    package func certify(client name: String) throws -> (certificate: String, key: String) {
         if !FileManager.default.fileExists(atPath: key(name)) { try issue(.client, name, name) }
         return (certificate(name), key(name))
     }
 
-    /// Creates a certificate that no node accepts, because an unknown authority issued it.
-    ///
-    /// - Returns: The paths of the certificate and its key.
-    public func stranger() throws -> (certificate: String, key: String) {
-        try CertificateAuthority(name: "stranger").issue(
-            try Principal(cluster: Self.name, role: .client, name: "stranger")
-        ).write(certificate: certificate("stranger"), key: key("stranger"))
-        return (certificate("stranger"), key("stranger"))
-    }
-
-    public func admin(_ endpoints: [String]) throws -> KeyValueClient { try client(endpoints, .admin, .init()) }
+    package func admin(_ endpoints: [String]) throws -> KeyValueClient { try client(endpoints, .admin, .init()) }
 
     private func client(
         _ endpoints: [String], _ role: Role, _ options: RaftClientOptions
@@ -314,7 +304,7 @@ public final class ServerCluster: Sendable {
 
     /// Waits until a running node leads and has committed an entry in its term, and returns its id.
     @discardableResult
-    public func waitForLeader(_ admin: KeyValueClient) async throws -> NodeID {
+    package func waitForLeader(_ admin: KeyValueClient) async throws -> NodeID {
         var leader: NodeID?
         try await eventually("a node leads", within: .seconds(30)) {
             for node in self.running {
@@ -334,7 +324,7 @@ public final class ServerCluster: Sendable {
 ///
 /// - Parameter what: The condition in words, for the error message.
 /// - Throws: ``BenchmarkError`` if the condition is not true in time, or any error of `isSo`.
-public func eventually(
+package func eventually(
     _ what: String, within limit: Duration, every pause: Duration = .milliseconds(10), _ isSo: () async throws -> Bool
 ) async throws {
     let deadline = ContinuousClock.now + limit

@@ -7,14 +7,14 @@ internal import NIOHPACK
 ///
 /// It shares no code with the server. Like Go's client, it sends a frame of each call in turn. Unlike a real client, it
 /// can leave answers unread, and it only counts their bytes.
-public final class BareHTTP2Client {
-    public final class Call {
+package final class BareHTTP2Client {
+    package final class Call {
         /// The status of gRPC, or that of HTTP for other requests; -1 if the call was reset; nil while it is open.
-        public fileprivate(set) var status: Int?
+        package fileprivate(set) var status: Int?
         /// The number of gRPC messages that have arrived completely.
-        public fileprivate(set) var messageCount = 0
+        package fileprivate(set) var messageCount = 0
         /// The first bytes of the newest message.
-        public fileprivate(set) var start: [UInt8] = []
+        package fileprivate(set) var start: [UInt8] = []
 
         fileprivate let id: UInt32
         fileprivate let ends: Bool
@@ -74,7 +74,7 @@ public final class BareHTTP2Client {
     private var (window, initialWindow, unreturnedBytes) = (65_535, 65_535, 0)
     private var hasSettings = false
 
-    public init(port: UInt16, certificate: String, key: String) throws {
+    package init(port: UInt16, certificate: String, key: String) throws {
         guard let caller = bare_tls_caller_new(certificate, key, "h2") else {
             throw BenchmarkError("cannot use the certificate \(certificate)")
         }
@@ -105,7 +105,7 @@ public final class BareHTTP2Client {
     ///   - ends: Whether `body` is all that the client sends.
     ///   - reads: Whether to take more of the answer than its first window.
     @discardableResult
-    public func begin(
+    package func begin(
         _ path: String, _ body: [UInt8], type: String = "application/grpc", ends: Bool = true, reads: Bool = true
     ) throws -> Call {
         let call = Call(id: nextID, body: body, window: initialWindow, ends: ends, reads: reads)
@@ -127,7 +127,7 @@ public final class BareHTTP2Client {
     ///
     /// - Returns: false if the connection has ended, or no call has made progress for `patience`.
     @discardableResult
-    public func run(patience: Duration = .seconds(30), until isDone: () -> Bool) -> Bool {
+    package func run(patience: Duration = .seconds(30), until isDone: () -> Bool) -> Bool {
         var deadline = ContinuousClock.now + patience
         while !isDone() {
             fillOutput()

@@ -1,22 +1,12 @@
 internal import CBareTLS
 
 /// A baseline: a bare OpenSSL connection over loopback, with both ends in this process.
-public enum BareTLS {
+package enum BareTLS {
     /// The paths of a node's PEM files.
-    public struct Files: Sendable {
-        public var certificate: String
-        public var key: String
-        public var authority: String
-    }
-
-    /// Sends bytes one way, `slice` bytes at a time, and returns the bytes per second.
-    public static func stream(_ files: Files, bytes: Int, slice: Int) throws -> Double {
-        try measure(files, streamBytes: bytes, slice: slice, roundTrips: 0, of: 1).bytesPerSecond
-    }
-
-    /// Sends messages of `bytes` bytes back and forth, and returns the times of the round trips.
-    public static func roundTrips(_ files: Files, count: Int, of bytes: Int) throws -> Times {
-        try measure(files, streamBytes: 0, slice: 1, roundTrips: count, of: bytes).roundTrips
+    package struct Files: Sendable {
+        package var certificate: String
+        package var key: String
+        package var authority: String
     }
 
     /// Measures first the round trips and then the stream, on one connection.
@@ -34,14 +24,5 @@ public enum BareTLS {
             throw BenchmarkError("bare TLS: \(text)")
         }
         return (Times(times.map { Int64($0) }), rate)
-    }
-
-    /// Encrypts records of this size with AES-128-GCM, without a connection, and returns the bytes per second.
-    public static func sealing(recordBytes: Int, bytes: Int) throws -> Double {
-        var rate = 0.0
-        guard bare_aes_gcm_measure(recordBytes, UInt64(bytes), &rate) == 0 else {
-            throw BenchmarkError("this OpenSSL cannot do AES-128-GCM; install one that can")
-        }
-        return rate
     }
 }

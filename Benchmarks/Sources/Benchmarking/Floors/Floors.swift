@@ -3,18 +3,18 @@ internal import Glibc
 
 /// Baselines: the speed of this machine's disk and of OpenSSL without swift-raft, measured in the same run as the
 /// results that are compared with them.
-public struct Floors: Codable, Sendable {
+package struct Floors: Codable, Sendable {
     /// The time to write 4 KiB over zeros that were synced before, and to call fdatasync.
-    public var fdatasync: Times.Summary
+    package var fdatasync: Times.Summary
     /// The time of a round trip of 100 bytes over one TLS connection on loopback.
-    public var tlsRoundTrip: Times.Summary
+    package var tlsRoundTrip: Times.Summary
     /// The throughput of one bare TLS stream over loopback, in records of 16 KiB and slices of 128 KiB.
-    public var tlsMebibytesPerSecond: Double
+    package var tlsMebibytesPerSecond: Double
 
     /// - Parameters:
     ///   - directory: A directory on the same disk as the cluster's data.
     ///   - certificate: The path of a node's certificate. `key` and `authority` are the paths of its other PEM files.
-    public static func measure(
+    package static func measure(
         in directory: String, certificate: String, key: String, authority: String, streamBytes: Int = 512 << 20
     ) throws -> Floors {
         let tls = try BareTLS.measure(
@@ -51,7 +51,7 @@ public struct Floors: Codable, Sendable {
     }
 
     /// The baselines as text, one per line.
-    public var text: String {
+    package var text: String {
         """
         baseline: 4 KiB + fdatasync p50 \(shown(fdatasync.p50Milliseconds)) ms, p99 \(shown(fdatasync.p99Milliseconds)) ms
         baseline: TLS round trip p50 \(shown(tlsRoundTrip.p50Milliseconds)) ms, p99 \(shown(tlsRoundTrip.p99Milliseconds)) ms

@@ -1,12 +1,12 @@
 /// A text table with aligned columns.
-public struct TextTable {
+package struct TextTable {
     private var rows: [[String]]
 
-    public init(_ header: [String]) { rows = [header] }
+    package init(_ header: [String]) { rows = [header] }
 
-    public mutating func add(_ row: [String]) { rows.append(row) }
+    package mutating func add(_ row: [String]) { rows.append(row) }
 
-    public var text: String {
+    package var text: String {
         let widths = (0..<(rows.map(\.count).max() ?? 0)).map { column in
             rows.map { column < $0.count ? $0[column].count : 0 }.max() ?? 0
         }
@@ -20,7 +20,7 @@ public struct TextTable {
 }
 
 /// Formats a number with two decimals below 10, one below 100 and none above. Returns "-" if it is nil or not finite.
-public func shown(_ value: Double?) -> String {
+package func shown(_ value: Double?) -> String {
     guard let value, value.isFinite else { return "-" }
     let digits = abs(value) < 9.995 ? 2 : abs(value) < 99.95 ? 1 : 0
     let scale = digits == 2 ? 100 : digits == 1 ? 10 : 1
@@ -32,10 +32,10 @@ public func shown(_ value: Double?) -> String {
 }
 
 /// Formats a median with the range of its runs: "12.0 (11.5-14.1)".
-public func shown(_ median: Double?, in range: ClosedRange<Double>?) -> String {
+package func shown(_ median: Double?, in range: ClosedRange<Double>?) -> String {
     guard let range, range.lowerBound < range.upperBound else { return shown(median) }
     return "\(shown(median)) (\(shown(range.lowerBound))-\(shown(range.upperBound)))"
 }
 
 /// Formats the median and the range of some runs. Returns "-" if there are none.
-public func shown(runs: [Double]) -> String { runs.isEmpty ? "-" : shown(median(runs), in: extremes(runs)) }
+package func shown(runs: [Double]) -> String { runs.isEmpty ? "-" : shown(median(runs), in: extremes(runs)) }

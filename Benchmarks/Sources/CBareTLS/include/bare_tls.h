@@ -17,12 +17,6 @@ int bare_tls_measure(const char *certificate, const char *key, const char *autho
                      size_t slice_bytes, size_t round_trips, size_t ping_bytes, uint64_t *round_trip_nanoseconds,
                      double *bytes_per_second, char *error, size_t error_size);
 
-/// Encrypts records of this size with AES-128-GCM, each with its own nonce, header and tag as in TLS 1.3. This measures
-/// the encryption of a stream alone.
-///
-/// - Returns: 0, or -1 if OpenSSL does not support it.
-int bare_aes_gcm_measure(size_t record_bytes, uint64_t stream_bytes, double *bytes_per_second);
-
 /// A client with a certificate that the server may accept or refuse. The client accepts any server.
 struct bare_tls_caller;
 
@@ -30,15 +24,6 @@ struct bare_tls_caller;
 /// - Returns: NULL if the certificate or its key cannot be used.
 struct bare_tls_caller *bare_tls_caller_new(const char *certificate, const char *key, const char *protocol);
 void bare_tls_caller_free(struct bare_tls_caller *caller);
-
-/// The result of an attempt: accepted, refused with an alert, or ended in any other way.
-enum bare_tls_end { BARE_TLS_LET_IN, BARE_TLS_REFUSED, BARE_TLS_CUT_OFF };
-
-/// Performs a TLS handshake on a connected, blocking socket, and waits for the first byte from the server. Can be
-/// called from any thread. Does not close the socket.
-///
-/// - Returns: Refused if the server sent an alert, and cut off if the attempt failed without one.
-enum bare_tls_end bare_tls_attempt(const struct bare_tls_caller *caller, int socket);
 
 /// An open connection of a caller.
 struct bare_tls_stream;
