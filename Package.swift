@@ -72,8 +72,6 @@ let package = Package(
         // `raft` without the key-value server, and so without LMDB.
         .executable(name: "raft-admin", targets: ["RaftAdminCommand"]),
         .executable(name: "raft-simulate", targets: ["RaftSimulateCommand"]),
-        // Preloaded into nodes by `raft chaos power`.
-        .library(name: "drop-unsynced", type: .dynamic, targets: ["CDropUnsynced"]),
     ],
     traits: [
         .trait(
@@ -107,7 +105,7 @@ package.targets += [
     library("RaftPlatform", ["CPlatform"]),  // The C library, and all that differs between systems.
     library("Raft", ["RaftPlatform", "CChecksum", "DequeModule", "HeapModule", "Logging"]),
     library("RaftStorage", ["Raft"]),  // The data directory.
-    library("RaftHistory", ["Raft"]),  // Checks linearizability for the simulator, `raft bench` and `raft chaos`.
+    library("RaftHistory", ["Raft"]),  // Checks linearizability for the simulator, `raft bench` and `raft-chaos`.
 ].located(in: "Sources/Core")
 
 // MARK: Calls over mutual TLS
@@ -162,11 +160,11 @@ package.targets += [
 // MARK: The programs `raft` and `raft-admin`
 
 package.targets += [
-    .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
     // Commands for any cluster.
     library("RaftAdminTool", ["RaftCommandLine", "RaftApplication", "RaftGroups", "RaftKeyValueModel"]),
     program("RaftAdminCommand", ["RaftAdminTool"]),
-    program("RaftCommand", ["RaftAdminTool", "RaftServer", "RaftEtcdClient", "RaftHistory"]),
+    library("RaftBench", ["RaftAdminTool", "RaftClient", "RaftHistory"]),  // The load of `raft bench` and `raft-chaos`.
+    program("RaftCommand", ["RaftBench", "RaftServer", "RaftEtcdClient"]),
 ].located(in: "Sources/Tools")
 
 // MARK: The simulator
@@ -183,6 +181,20 @@ package.targets += [
     library("RaftServiceSimulation", ["RaftCampaigns", "RaftActors", "RaftAdminTool"]),  // Actors, as deployed.
     program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
 ].located(in: "Tests/Campaigns")
+
+// MARK: The program `raft-chaos`, which injects faults into real clusters
+
+if testChoice != .essential {
+    package.products += [
+        .executable(name: "raft-chaos", targets: ["RaftChaos"]),
+        // Preloaded into nodes by `raft-chaos power`.
+        .library(name: "drop-unsynced", type: .dynamic, targets: ["CDropUnsynced"]),
+    ]
+    package.targets += [
+        .target(name: "CDropUnsynced"),  // Replaces the system calls of whatever is linked with it.
+        program("RaftChaos", ["RaftBench"]),
+    ].located(in: "Tests/Programs")
+}
 
 // MARK: Examples
 
@@ -252,6 +264,8 @@ package.targets += [
 ].located(in: "Tests/KeyValue")
 package.targets += [
     tests(of: "RaftAdminTool"),
+    tests(of: "RaftBench"),
+    tests(of: "RaftChaos"),
     tests(of: "RaftCommand", exclude: ["kubernetes-schema.json"]),
 ].located(in: "Tests/Tools")
 package.targets += [
@@ -272,7 +286,9 @@ package.targets += [
     tests("TransportConformanceTests", ["RaftSimulation", "OwnTransportExample"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),
-    tests("IntegrationTests", ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand"] + examples.map(\.name)),
+    tests(
+        "IntegrationTests",
+        ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand", "RaftChaos"] + examples.map(\.name)),
     tests(
         "ExamplesTests",
         ["RaftSimulation"]
@@ -352,8 +368,8 @@ case .only(let names):
         fatalError("RAFT_TEST_TARGETS names \(name), which is no target; give `all`, or some of these: \(known)")
     }
     var needed = Set(names + graph.dependencies(beneath: names))
-    // `raft chaos` preloads it into nodes, and must not be linked with it.
-    if needed.contains("RaftCommand") { needed.insert("CDropUnsynced") }
+    // `raft-chaos` preloads it into nodes, and must not be linked with it.
+    if needed.contains("RaftChaos") { needed.insert("CDropUnsynced") }
     package.targets.removeAll { !needed.contains($0.name) }
     package.products.removeAll { product in
         let targets = (product as? Product.Library)?.targets ?? (product as? Product.Executable)?.targets ?? []

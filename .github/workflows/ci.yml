@@ -24,7 +24,7 @@ jobs:
     timeout-minutes: ${{ inputs.long && 300 || 90 }}
     container:
       image: swift:6.3-bookworm
-      # The package is installed in namespaces of its own, and `raft chaos damage` mounts disks.
+      # The package is installed in namespaces of its own, and `raft-chaos damage` mounts disks.
       options: --init --privileged
     env:
       # A step that lacks a program or a privilege fails.

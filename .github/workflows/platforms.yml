@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 90
     container:
       image: swift:6.3-bookworm
-      # `raft chaos damage` mounts disks.
+      # `raft-chaos damage` mounts disks.
       options: --init --privileged
     env:
       RAFT_NO_SKIPS: 1

@@ -29,7 +29,7 @@ struct RaftCommand: RootCommand {
                 ]),
             CommandGroup(name: "Cluster", subcommands: AdminCommands.cluster + [Auth.self]),
             AdminCommands.application, AdminCommands.repair(KeyValueData.self),
-            CommandGroup(name: "Testing", subcommands: AdminCommands.testing + [Bench.self, Chaos.self]),
+            CommandGroup(name: "Testing", subcommands: AdminCommands.testing + [Bench.self]),
         ])
 
     static func main() async { await execute() }

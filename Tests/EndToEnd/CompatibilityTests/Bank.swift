@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @testable import IntegrationTests
-@testable import RaftCommand
+@testable import RaftChaos
 
 /// The hosts of the bank of 0.3.0, which places its own groups, with what an operator has.
 final class Bank {

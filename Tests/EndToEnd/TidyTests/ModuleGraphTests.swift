@@ -32,7 +32,7 @@ struct ModuleGraphTests {
             ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftNodes"),
             ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
             ("RaftAdminCommand", "RaftKeyValue$|Etcd|RaftClient|RaftServer|LMDB|IndexPages|HTTP2|Simulation"),
-            ("RaftCommand", "Simulation|DropUnsynced"),
+            ("RaftCommand", "Simulation|Chaos|DropUnsynced"),
         ])
     func products(product: String, unwanted: String) throws {
         let (all, pattern) = (compiled(for: product), try Regex(unwanted))

@@ -1,7 +1,7 @@
 import Foundation
 import RaftActors
 
-/// The check of `raft chaos operator`.
+/// The check of `raft-chaos operator`.
 struct Round<Service: Release>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(

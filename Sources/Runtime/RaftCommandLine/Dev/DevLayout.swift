@@ -8,7 +8,7 @@ internal import RaftTransport
     internal import Foundation
 #endif
 
-/// Sets up and launches a cluster on this machine, for `raft dev`, `raft chaos` and the integration tests.
+/// Sets up and launches a cluster on this machine, for `raft dev`, `raft-chaos` and the integration tests.
 package struct DevLayout {
     package static let cluster = "dev"
 

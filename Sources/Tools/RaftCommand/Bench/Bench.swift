@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import NIOPosix
 internal import Raft
+internal import RaftBench
 internal import RaftClient
 internal import RaftHistory
 internal import RaftPlatform

@@ -1,3 +1,5 @@
+internal import RaftBench
+
 /// Draws a run as SVG.
 ///
 /// The upper chart shows calls per second over time, and when calls failed. The lower one shows latencies on a

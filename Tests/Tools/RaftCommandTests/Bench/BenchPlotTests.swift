@@ -1,5 +1,6 @@
 import Testing
 
+@testable import RaftBench
 @testable import RaftCommand
 
 @Suite("The plot of a benchmark")

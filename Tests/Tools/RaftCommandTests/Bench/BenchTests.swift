@@ -3,6 +3,7 @@ import Raft
 import RaftClient
 import Testing
 
+@testable import RaftBench
 @testable import RaftCommand
 
 @Suite("raft bench")

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import RaftCommand
+@testable import RaftBench
 
 @Suite("The timeline of a benchmark")
 struct BenchTimelineTests {

@@ -2,20 +2,20 @@ internal import Raft
 internal import RaftClient
 
 /// The results of a number of calls.
-struct BenchTally: Sendable {
+package struct BenchTally: Sendable {
     var latencies: [BenchCall: LatencyHistogram] = [:]
     /// The number of compare-and-swaps that were answered but found another value, and so changed nothing.
     var failedSwapCount = 0
     /// The duration of the longest call, successful or not.
-    var longestCall = Duration.zero
+    package var longestCall = Duration.zero
     /// The number of errors by code. Calls with any code but ``RaftClientError/Code/outcomeUnknown`` had no effect.
-    var errorCounts: [RaftClientError.Code: Int] = [:]
+    package var errorCounts: [RaftClientError.Code: Int] = [:]
     /// The first error message for each code.
-    var messages: [RaftClientError.Code: String] = [:]
+    package var messages: [RaftClientError.Code: String] = [:]
 
-    var doneCount: Int { latencies.values.reduce(0) { $0 + $1.count } }
-    var unknownCount: Int { errorCounts[.outcomeUnknown] ?? 0 }
-    var nothingHappenedCount: Int { errorCounts.values.reduce(0, +) - unknownCount }
+    package var doneCount: Int { latencies.values.reduce(0) { $0 + $1.count } }
+    package var unknownCount: Int { errorCounts[.outcomeUnknown] ?? 0 }
+    package var nothingHappenedCount: Int { errorCounts.values.reduce(0, +) - unknownCount }
 
     var all: LatencyHistogram {
         var all = LatencyHistogram()

@@ -1,7 +1,7 @@
 import RaftHistory
 import Testing
 
-@testable import RaftCommand
+@testable import RaftChaos
 
 @Suite("Lost writes")
 struct LostWritesTests {

@@ -1,10 +1,10 @@
 internal import NIOCore
 internal import Raft
-internal import RaftClient
-internal import RaftHistory
+package import RaftClient
+package import RaftHistory
 
 /// Runs a benchmark: gives every key a value if needed, then runs all clients until the end.
-final class BenchRun: Sendable {
+package final class BenchRun: Sendable {
     /// The state that all clients share.
     private struct Shared {
         var nextCall = 0
@@ -21,13 +21,19 @@ final class BenchRun: Sendable {
     }
 
     /// A client connection that some of the benchmark's clients share, and how they use it.
-    struct Way: Sendable {
-        var client: KeyValueClient
+    package struct Way: Sendable {
+        package var client: KeyValueClient
         /// Runs the clients on the thread of the connection; nil for the default thread pool.
         var executor: LoopExecutor?
         /// Whether clients handle their answers in callbacks on the connection's thread, and make their next call
         /// there. Otherwise each client is a task that awaits its answers. Needs an executor.
-        var usesCompletions = false
+        var usesCompletions: Bool
+
+        package init(client: KeyValueClient, executor: LoopExecutor? = nil, usesCompletions: Bool = false) {
+            self.client = client
+            self.executor = executor
+            self.usesCompletions = usesCompletions
+        }
     }
 
     private let plan: BenchPlan
@@ -41,7 +47,7 @@ final class BenchRun: Sendable {
     private var now: Duration { .nanoseconds((NIODeadline.now() - origin).nanoseconds) }
 
     /// - Parameter ways: at least one. The clients are distributed evenly among them.
-    init(_ plan: BenchPlan, _ ways: [Way], keepsHistory: Bool, keepsTimeline: Bool = false) {
+    package init(_ plan: BenchPlan, _ ways: [Way], keepsHistory: Bool, keepsTimeline: Bool = false) {
         precondition(!ways.isEmpty)
         self.ways = ways
         self.plan = plan
@@ -51,16 +57,16 @@ final class BenchRun: Sendable {
     }
 
     /// Stops the run: no new call begins, and pending calls are awaited.
-    func stop() { shared.withLock { $0.isStopped = true } }
+    package func stop() { shared.withLock { $0.isStopped = true } }
 
     /// The recorded calls, in the order of their answers. Calls that certainly had no effect are omitted.
-    var history: [HistoryOperation] { shared.withLock { $0.history } }
+    package var history: [HistoryOperation] { shared.withLock { $0.history } }
 
     /// The timeline of ``run()``; nil if none is recorded.
-    var timeline: BenchTimeline? { shared.withLock { $0.timeline?.spans } }
+    package var timeline: BenchTimeline? { shared.withLock { $0.timeline?.spans } }
 
     /// The number of successful and failed calls so far, and the 99th percentile of all latencies in nanoseconds.
-    var progress: (done: Int, failed: Int, p99: UInt64?) {
+    package var progress: (done: Int, failed: Int, p99: UInt64?) {
         shared.withLock { shared in
             let all = shared.tally.all
             return (all.count, shared.tally.unknownCount + shared.tally.nothingHappenedCount, all.percentile(0.99))
@@ -70,7 +76,7 @@ final class BenchRun: Sendable {
     // MARK: The run
 
     /// Gives every key a value. These calls are not measured, but they are part of the history.
-    func fill() async throws(Failure) {
+    package func fill() async throws(Failure) {
         await withTaskGroup { group in
             let next = Locked(0)
             for number in 0..<plan.clientCount {
@@ -94,7 +100,7 @@ final class BenchRun: Sendable {
     }
 
     /// Runs until the end of the plan or until ``stop()``.
-    func run() async throws(Failure) -> BenchReport {
+    package func run() async throws(Failure) -> BenchReport {
         let start = now
         if keepsTimeline { shared.withLock { $0.timeline = (start, BenchTimeline()) } }
         await withTaskGroup { group in
@@ -124,7 +130,7 @@ final class BenchRun: Sendable {
     /// history.
     ///
     /// - Returns: the first error, after which no further call is made; nil if all calls were answered.
-    func callEachKey(_ call: BenchCall) async -> RaftClientError? {
+    package func callEachKey(_ call: BenchCall) async -> RaftClientError? {
         for key in 0..<plan.keyCount {
             if let error = await make(call, key: key, by: plan.clientCount) { return error }
         }
@@ -132,7 +138,7 @@ final class BenchRun: Sendable {
     }
 
     /// The results of all calls so far.
-    var tally: BenchTally { shared.withLock { $0.tally } }
+    package var tally: BenchTally { shared.withLock { $0.tally } }
 
     private func way(of client: Int) -> Way { ways[client % ways.count] }
 

@@ -3,7 +3,7 @@ import Raft
 import TestSupport
 import Testing
 
-@testable import RaftCommand
+@testable import RaftChaos
 
 @Suite("The journal of unsynced changes")
 struct UnsyncedJournalTests {

@@ -2,11 +2,11 @@
 ///
 /// When there are too many spans, each two are merged into one, so a run of an hour needs no more memory than one of a
 /// minute.
-struct BenchTimeline: Sendable {
-    struct Span: Hashable, Sendable {
+package struct BenchTimeline: Sendable {
+    package struct Span: Hashable, Sendable {
         /// The latencies of the calls that were answered within the span.
-        var latencies = LatencyHistogram()
-        var failedCount = 0
+        package var latencies = LatencyHistogram()
+        package var failedCount = 0
 
         mutating func add(_ other: Span) {
             latencies.add(other.latencies)
@@ -16,8 +16,8 @@ struct BenchTimeline: Sendable {
 
     static let capacity = 240
 
-    private(set) var spanNanoseconds: Int64 = 50_000_000
-    private(set) var spans: [Span] = []
+    package private(set) var spanNanoseconds: Int64 = 50_000_000
+    package private(set) var spans: [Span] = []
 
     /// - Parameter nanoseconds: the time of the answer, since the start of the run.
     mutating func done(at nanoseconds: Int64, latency: Duration) {

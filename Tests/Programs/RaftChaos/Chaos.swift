@@ -8,8 +8,11 @@ internal import RaftPlatform
     internal import Foundation
 #endif
 
-struct Chaos: AsyncParsableCommand {
+/// The program `raft-chaos`. Its nodes run the `raft` that was built beside it.
+@main
+struct Chaos: RootCommand {
     static let configuration = CommandConfiguration(
+        commandName: "raft-chaos",
         abstract: "Test a temporary cluster under load with faults, and check what its clients saw.",
         discussion: """
             Each run starts a new cluster of `raft serve` processes with mutual TLS on this machine, in its own directory. \
@@ -92,12 +95,7 @@ struct Chaos: AsyncParsableCommand {
     var data: String?
     @Option(
         help: ArgumentHelp(
-            "The library that records unsynced writes, for power and mixed. Default: the one built or installed with this program.",
-            valueName: "file"))
-    var shim: String?
-    @Option(
-        help: ArgumentHelp(
-            "For operator: the program of the members, such as a service of actors. Default: this one.",
+            "For operator: the program of the members, such as a service of actors. Default: the `raft` beside this program.",
             valueName: "file"))
     var program: String?
     @Option(
@@ -110,6 +108,8 @@ struct Chaos: AsyncParsableCommand {
             valueName: "command"))
     var check: String?
     @Flag(help: "Also keep the directories of runs that passed.") var keep = false
+
+    static func main() async { await execute() }
 
     func validate() throws {
         for (name, count, range) in [
@@ -141,12 +141,12 @@ struct Chaos: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let executable = try ChildProcess.ownProgram()
+        let executable = try built("raft", by: "raft")
         var settings = ChaosCluster.Settings(executable: executable)
         settings.nodeCount = nodes
         settings.electionTimeout = electionTimeout.duration
         settings.usesNamespaces = mode.kinds.contains(.partition) || mode == .members
-        if mode.kinds.contains(.power) { settings.shim = try library(beside: executable) }
+        if mode.kinds.contains(.power) { settings.shim = try library() }
         let parent = URL(fileURLWithPath: data ?? FileManager.default.temporaryDirectory.path).standardizedFileURL.path
         let folder = "\(parent)/raft-chaos-\(ProcessInfo.processInfo.processIdentifier)"
         let firstSeed = seed ?? UInt64.random(in: 1...999_999)
@@ -229,20 +229,20 @@ struct Chaos: AsyncParsableCommand {
             leastRate: leastRate)
     }
 
-    private func library(beside executable: String) throws(Failure) -> String {
+    private func library() throws(Failure) -> String {
         guard raft_has(RAFT_POWER_CUTS) else {
-            throw Failure(.usage, "power cuts can be simulated only on Linux; use `raft chaos kill` here")
+            throw Failure(.usage, "power cuts can be simulated only on Linux; use `raft-chaos kill` here")
         }
-        // The place after a build, and the one in an installed package.
-        let folder = URL(fileURLWithPath: executable).deletingLastPathComponent().path
-        let places = ["libdrop-unsynced.so", "../lib/swift-raft/libdrop-unsynced.so"].map { "\(folder)/\($0)" }
-        let found = places.first(where: FileManager.default.fileExists(atPath:)) ?? places[0]
-        let path = URL(fileURLWithPath: shim ?? found).standardizedFileURL.path
+        return try built("libdrop-unsynced.so", by: "drop-unsynced")
+    }
+
+    /// Returns the path of a file that a product of this package has left beside this program.
+    private func built(_ name: String, by product: String) throws(Failure) -> String {
+        let folder = URL(fileURLWithPath: try ChildProcess.ownProgram()).deletingLastPathComponent().path
+        let path = "\(folder)/\(name)"
         guard FileManager.default.fileExists(atPath: path) else {
             throw Failure(
-                .usage,
-                "no library at \(path); build it with `swift build --product drop-unsynced`, or give its path with --shim"
-            )
+                .usage, "\(path) is missing; build it with `RAFT_TEST_TARGETS=all swift build --product \(product)`")
         }
         return path
     }

@@ -2,12 +2,12 @@ internal import ArgumentParser
 internal import Raft
 internal import RaftClient
 
-enum BenchWorkload: String, ExpressibleByArgument, CaseIterable {
+package enum BenchWorkload: String, ExpressibleByArgument, CaseIterable {
     case put, get, mixed
 }
 
 /// The kind of a call.
-enum BenchCall: CaseIterable {
+package enum BenchCall: CaseIterable {
     case get, put, cas
 
     /// Not a real raw value, which would be hashed for every call.
@@ -17,31 +17,33 @@ enum BenchCall: CaseIterable {
 /// The parameters of a benchmark, and the generator of its keys and values.
 ///
 /// Keys and values are handled as numbers, and converted to bytes only when they are sent.
-struct BenchPlan: Sendable {
-    enum Limit: Hashable, Sendable {
+package struct BenchPlan: Sendable {
+    package enum Limit: Hashable, Sendable {
         case total(Int)
         case time(Duration)
     }
 
-    var workload = BenchWorkload.mixed
-    var clientCount = 16
-    var limit = Limit.time(.seconds(10))
-    var keyCount = 1000
-    var keySize = 16
-    var valueSize = 128
-    var hasRandomValues = false
+    package var workload = BenchWorkload.mixed
+    package var clientCount = 16
+    package var limit = Limit.time(.seconds(10))
+    package var keyCount = 1000
+    package var keySize = 16
+    package var valueSize = 128
+    package var hasRandomValues = false
     /// The share of gets among all calls.
-    var readRatio = 0.5
+    package var readRatio = 0.5
     /// The share of compare-and-swaps among the writes.
-    var casRatio = 0.0
-    var reads = Consistency.linearizable
+    package var casRatio = 0.0
+    package var reads = Consistency.linearizable
     /// Calls per second; nil means that each client makes its next call when it gets its answer.
-    var rate: Double?
+    package var rate: Double?
     /// The prefix of this run's keys. Empty if the keys of earlier runs may be used again.
-    var tag = ""
+    package var tag = ""
+
+    package init() {}
 
     /// Checks the ranges of all parameters, and that they fit together.
-    func check() throws(ArgumentProblem) {
+    package func check() throws(ArgumentProblem) {
         guard (1...10_000).contains(clientCount) else { throw .init("--clients \(clientCount): must be 1 to 10000") }
         switch limit {
         case .total(let count): guard count >= 1 else { throw .init("--total \(count): at least 1") }
@@ -111,7 +113,7 @@ struct BenchPlan: Sendable {
     }
 
     /// Whether the plan includes compare-and-swaps.
-    var hasSwaps: Bool { workload == .mixed && casRatio > 0 }
+    package var hasSwaps: Bool { workload == .mixed && casRatio > 0 }
 
     /// The number of digits of a serial number, enough for every call of a run.
     static let serialSize = 12

@@ -1,10 +1,10 @@
 internal import RaftClient
 
 /// The results of a benchmark, as text or JSON.
-struct BenchReport {
+package struct BenchReport: Sendable {
     let plan: BenchPlan
-    let tally: BenchTally
-    let elapsed: Duration
+    package let tally: BenchTally
+    package let elapsed: Duration
     /// The number of calls that were due before the end but never made, because all clients were busy. Zero without a
     /// rate.
     let overdueCount: Int
@@ -13,12 +13,12 @@ struct BenchReport {
     private var throughput: Double { Double(tally.doneCount) / seconds }
 
     /// A one-line description of the run.
-    var title: String {
+    package var title: String {
         let clients = plan.clientCount == 1 ? "1 client" : "\(plan.clientCount) clients"
         return "\(plan.workload.rawValue): \(clients), \(plan.keyCount) keys"
     }
 
-    func text(color: Bool) -> String {
+    package func text(color: Bool) -> String {
         let pace =
             plan.rate.map {
                 "\(LatencyHistogram.number($0)) calls a second, latencies measured from when each call was due"
@@ -50,7 +50,7 @@ struct BenchReport {
         tally.errorCounts.sorted { "\($0.key)" < "\($1.key)" }
     }
 
-    var json: JSON {
+    package var json: JSON {
         func times(_ latencies: LatencyHistogram) -> JSON {
             .object(
                 [.init("done", .number(UInt64(latencies.count)))]

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import RaftCommand
+@testable import RaftChaos
 
 @Suite("The ledger of a run with damage")
 struct KeyLedgerTests {

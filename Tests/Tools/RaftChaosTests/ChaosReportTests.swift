@@ -3,9 +3,10 @@ import Raft
 import RaftClient
 import Testing
 
-@testable import RaftCommand
+@testable import RaftBench
+@testable import RaftChaos
 
-@Suite("raft chaos")
+@Suite("raft-chaos")
 struct ChaosReportTests {
     @Test("The table shows every run, followed by the reason for each void or failed run")
     func table() {
@@ -39,7 +40,7 @@ struct ChaosReportTests {
 
     @Test("By default a run ends after 50 faults")
     func arguments() throws {
-        let chaos = try #require(try RaftCommand.parseAsRoot(["chaos", "mixed", "--seconds", "60"]) as? Chaos)
+        let chaos = try #require(try Chaos.parseAsRoot(["mixed", "--seconds", "60"]) as? Chaos)
         #expect((chaos.mode, chaos.seconds, chaos.cycles, chaos.runs) == (.mixed, 60, nil, 1))
         #expect(chaos.electionTimeout.duration == .milliseconds(200))
     }
@@ -56,8 +57,8 @@ struct ChaosReportTests {
             (["kill", "--election-timeout", "20ms"], "--election-timeout 20 ms: at least 50 ms"),
         ])
     func refusals(_ arguments: [String], _ part: String) {
-        let error = #expect(throws: (any Error).self) { try RaftCommand.parseAsRoot(["chaos"] + arguments) }
-        let message = error.map { RaftCommand.fullMessage(for: $0) } ?? ""
+        let error = #expect(throws: (any Error).self) { try Chaos.parseAsRoot(arguments) }
+        let message = error.map { Chaos.fullMessage(for: $0) } ?? ""
         #expect(message.contains(part), "\(message)")
     }
 }

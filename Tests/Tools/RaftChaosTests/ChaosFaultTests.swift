@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@testable import RaftCommand
+@testable import RaftChaos
 
-@Suite("Faults of raft chaos")
+@Suite("Faults of raft-chaos")
 struct ChaosFaultTests {
     private func faults(
         _ kinds: [ChaosFault.Kind], nodes: Int = 3, seed: UInt64 = 7, leader: Int? = nil, count: Int = 500

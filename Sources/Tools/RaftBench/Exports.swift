@@ -1,0 +1,2 @@
+// Nearly every file uses `Failure` or `LatencyHistogram`.
+@_exported public import RaftAdminTool
