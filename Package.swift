@@ -105,7 +105,7 @@ package.targets += [
     library("RaftPlatform", ["CPlatform"]),  // The C library, and all that differs between systems.
     library("Raft", ["RaftPlatform", "CChecksum", "DequeModule", "HeapModule", "Logging"]),
     library("RaftStorage", ["Raft"]),  // The data directory.
-    library("RaftHistory", ["Raft"]),  // Checks linearizability for the simulator, `raft bench` and `raft-chaos`.
+    library("RaftHistory", ["Raft"]),  // Checks linearizability for the campaigns, `raft bench` and `raft-chaos`.
 ].located(in: "Sources/Core")
 
 // MARK: Calls over mutual TLS
@@ -170,17 +170,20 @@ package.targets += [
 // MARK: The simulator
 
 package.targets += [
-    library("RaftSimulation", ["RaftApplication", "RaftHistory", "RaftStorage"])
+    library("RaftSimulation", ["RaftApplication", "RaftStorage"])
 ].located(in: "Sources/Simulation")
 
 // MARK: The project's own campaigns in that simulator, and the program `raft-simulate`
 
 package.targets += [
-    library("RaftCampaigns", ["RaftSimulation", "RaftGroups"]),  // Hosts, repairs, crash states and mutants.
-    library("RaftKeyValueSimulation", ["RaftSimulation", "RaftServer"]),
+    // Random runs and their clients, scenarios, hosts, repairs, crash states and mutants.
+    library("RaftCampaigns", ["RaftSimulation", "RaftGroups", "RaftHistory"]),
+    library("RaftKeyValueSimulation", ["RaftCampaigns", "RaftServer"]),
     library("RaftServiceSimulation", ["RaftCampaigns", "RaftActors", "RaftAdminTool"]),  // Actors, as deployed.
     program("RaftSimulateCommand", ["RaftServiceSimulation", "RaftKeyValueSimulation", "ArgumentParser"]),
 ].located(in: "Tests/Campaigns")
+// The fuzz targets, which are a separate package, include the parser of scenarios.
+if testChoice != .essential { package.products.append(.library(name: "campaigns", targets: ["RaftCampaigns"])) }
 
 // MARK: The program `raft-chaos`, which injects faults into real clusters
 
@@ -282,7 +285,7 @@ package.targets += [
 package.targets += [
     tests("TidyTests", []),  // The house rules.
     // Runs Tests/Programs/Fuzzing/Corpus.
-    tests("CorpusTests", ["RaftCommand", "RaftActors", "RaftSimulation", "NIOEmbedded"]),
+    tests("CorpusTests", ["RaftCommand", "RaftActors", "RaftCampaigns", "NIOEmbedded"]),
     tests("TransportConformanceTests", ["RaftSimulation", "OwnTransportExample"]),
     // Real processes.
     tests("FailoverTests", ["RaftCommand"]),

@@ -1,5 +1,6 @@
 internal import Foundation
 internal import RaftNodes
+internal import RaftTransport
 
 /// Three durable nodes in this process, started as the manual starts them.
 struct Cluster<Counter: VoteCounter> {

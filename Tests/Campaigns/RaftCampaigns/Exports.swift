@@ -1,2 +1,3 @@
-// Campaigns are built from the parts of the simulator, and return its reports.
+// Campaigns are built from the parts of the simulator, and judge histories.
+@_exported public import RaftHistory
 @_exported public import RaftSimulation

@@ -1,6 +1,6 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftClient
-internal import RaftSimulation
 internal import RaftTransport
 
 /// The network between clients and nodes. Its connections can be slow, stall and break.

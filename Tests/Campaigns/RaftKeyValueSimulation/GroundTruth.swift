@@ -1,7 +1,7 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftKeyValue
 internal import RaftKeyValueModel
-internal import RaftSimulation
 
 /// The true state of the run, independent of nodes and clients: the committed commands, their effects, and the answers
 /// that clients have received.

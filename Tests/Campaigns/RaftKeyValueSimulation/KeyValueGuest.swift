@@ -1,11 +1,11 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftClient
 internal import RaftKeyValue
 internal import RaftKeyValueModel
-internal import RaftSimulation
 
 /// The key-value service in a simulation: the state machines of its nodes, its clients, and its checks.
-final class KeyValueGuest: SimulationGuest, @unchecked Sendable {
+final class KeyValueGuest: CampaignGuest, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the simulation's scheduler.
     private let tally: KeyValueTally
     private let lie: Lie?

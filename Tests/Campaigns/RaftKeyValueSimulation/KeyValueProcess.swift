@@ -1,8 +1,8 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftClient
 internal import RaftKeyValue
 internal import RaftServer
-internal import RaftSimulation
 internal import RaftStorage
 internal import RaftTransport
 

@@ -1,6 +1,6 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftKeyValueModel
-internal import RaftSimulation
 
 /// The behaviour of the clients in a run, and the limits of the nodes for them. Drawn from the seed.
 struct KeyValueProfile {

@@ -1,11 +1,11 @@
-public import RaftSimulation
+package import RaftCampaigns
 
 /// Simulated clusters that serve keys, transactions, watches and leases.
 ///
 /// They use the production state machine on real files, the production service above it, and production clients, on the
 /// simulated network, disks and clocks. In addition to the invariants of every cluster, I26 to I30, L11 and L12 of the
 /// docs/internals/invariants.md are checked.
-public enum KeyValueSimulation {
+package enum KeyValueSimulation {
     /// Creates a run from its seed.
     ///
     /// - Parameters:
@@ -14,7 +14,7 @@ public enum KeyValueSimulation {
     ///   - faults: The faults to repeat. If nil, faults are drawn from the seed.
     ///   - onLine: Receives a line with a time stamp for each notable event.
     /// - Throws: If no directory can be created for the state machines.
-    public static func make(
+    package static func make(
         seed: UInt64, nodeCount: Int? = nil, profile: SimulationProfile? = nil, faults: [TimedFault]? = nil,
         onLine: (@Sendable (String) -> Void)? = nil
     ) throws -> Simulation {

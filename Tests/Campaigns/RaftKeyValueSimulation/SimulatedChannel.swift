@@ -1,6 +1,6 @@
 internal import Raft
+internal import RaftCampaigns
 internal import RaftClient
-internal import RaftSimulation
 internal import RaftTransport
 
 /// A connection between a client and one process of a node.

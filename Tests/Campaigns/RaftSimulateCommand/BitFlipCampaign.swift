@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 import RaftCampaigns
-import RaftSimulation
 
 /// The options of `--bit-flips`.
 struct BitFlipOptions: ParsableArguments {

@@ -1,6 +1,5 @@
 import Foundation
 import RaftCampaigns
-import RaftSimulation
 
 /// Runs many seeds, several at a time, and collects the results.
 struct Campaign {

@@ -1,6 +1,6 @@
 import ArgumentParser
 import Foundation
-import RaftSimulation
+import RaftCampaigns
 
 /// `raft-simulate --check FILE`: checks whether a recorded history is linearizable.
 enum CheckHistory {

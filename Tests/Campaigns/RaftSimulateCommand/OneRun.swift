@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 import RaftCampaigns
-import RaftSimulation
 
 /// Runs one seed and prints its settings, its events and, if it fails, the faults that are needed for that.
 struct OneRun {

@@ -1,7 +1,6 @@
 internal import ArgumentParser
 import Foundation
-public import RaftCampaigns
-internal import RaftSimulation
+internal import RaftCampaigns
 
 /// The command `raft-simulate`. It runs many seeds of the simulation, or shows one run in detail.
 @main

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 import RaftCampaigns
-import RaftSimulation
 
 /// Runs scenarios from text files, one after another.
 enum ScenarioFiles {

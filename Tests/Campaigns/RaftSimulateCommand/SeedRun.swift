@@ -3,7 +3,6 @@ import Foundation
 import RaftCampaigns
 import RaftKeyValueSimulation
 import RaftServiceSimulation
-import RaftSimulation
 
 /// A seed and the settings that together determine a run.
 struct SeedRun: Hashable, Sendable {

@@ -30,7 +30,7 @@ struct ModuleGraphTests {
             ("RaftProcess", "RaftRouting|RaftApplication|RaftGroups"),
             ("RaftClient", "Etcd|LMDB|RaftStorage"),
             ("RaftServer", "HTTP2|HPACK|RaftHistory|CommandLine|RaftGroups|RaftNodes"),
-            ("RaftSimulation", "RaftCampaigns|RaftGroups|KeyValue|NIO"),
+            ("RaftSimulation", "RaftCampaigns|RaftGroups|RaftHistory|KeyValue|NIO"),
             ("RaftAdminCommand", "RaftKeyValue$|Etcd|RaftClient|RaftServer|LMDB|IndexPages|HTTP2|Simulation"),
             ("RaftCommand", "Simulation|Chaos|DropUnsynced"),
         ])

@@ -25,7 +25,7 @@ let settings: [SwiftSetting] = [
 let products: [Target.Dependency] = [
     .product(name: "RaftActors", package: "swift-raft"),
     .product(name: "RaftServer", package: "swift-raft"),
-    .product(name: "RaftSimulation", package: "swift-raft"),
+    .product(name: "campaigns", package: "swift-raft"),  // Exists only with RAFT_TEST_TARGETS=all.
     .product(name: "ArgumentParser", package: "swift-argument-parser"),
     .product(name: "Logging", package: "swift-log"),
     .product(name: "NIOCore", package: "swift-nio"),

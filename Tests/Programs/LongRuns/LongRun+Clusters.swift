@@ -1,7 +1,6 @@
 import Raft
 import RaftCampaigns
 import RaftServiceSimulation
-import RaftSimulation
 
 extension LongRun {
     static let ofClusters: [LongRun] =

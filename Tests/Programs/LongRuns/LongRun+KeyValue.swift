@@ -1,5 +1,5 @@
+import RaftCampaigns
 import RaftKeyValueSimulation
-import RaftSimulation
 
 extension LongRun {
     static let ofKeyValue: [LongRun] =

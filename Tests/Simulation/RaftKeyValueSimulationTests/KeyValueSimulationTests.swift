@@ -1,5 +1,5 @@
+import RaftCampaigns
 import RaftKeyValueSimulation
-import RaftSimulation
 import TestSupport
 import Testing
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import RaftCampaigns
-import RaftSimulation
 import TestSupport
 import Testing
 

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 import RaftCampaigns
-import RaftSimulation
 import TestSupport
 import Testing
 

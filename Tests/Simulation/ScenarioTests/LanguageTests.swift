@@ -1,4 +1,4 @@
-import RaftSimulation
+import RaftCampaigns
 import TestSupport
 import Testing
 

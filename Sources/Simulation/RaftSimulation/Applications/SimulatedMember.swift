@@ -1,5 +1,5 @@
 package import Raft
-internal import RaftApplication
+package import RaftApplication
 
 /// A simulated node with a program's state machine or application.
 struct SimulatedMember<Machine: StateMachine> {
@@ -38,7 +38,7 @@ extension NodeParts {
             bootstrap: members, snapshots: snapshots, peers: peers, seed: seed, logger: logger)
     }
 
-    func makeNode<Machine: ReplicatedApplication>(
+    package func makeNode<Machine: ReplicatedApplication>(
         application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
         wallClock: @escaping @Sendable () -> LeaderTime
     ) throws(RaftError) -> ApplicationEngine<Machine> {

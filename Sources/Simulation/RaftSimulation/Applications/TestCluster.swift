@@ -19,7 +19,7 @@ public import RaftApplication
 /// The error names the command and the field. They throw `RaftError.Code.snapshotFailed` for a `Codable` state that cannot be
 /// saved and read back. `Configuration.comparesCodableStates` turns both off.
 public final class TestCluster<Machine: StateMachine> {
-    private let simulation: Simulation
+    private let simulation: SimulatedCluster
     let guest: TestGuest<Machine>
     private var faults: FaultPlan
     private var random: RandomSource
@@ -67,8 +67,7 @@ public final class TestCluster<Machine: StateMachine> {
         guard (1...7).contains(nodeCount) else {
             throw RaftError(.invalidConfiguration, "nodeCount is \(nodeCount); it must be 1 to 7")
         }
-        var profile = SimulationProfile(seed: 0, nodeCount: nodeCount, name: .calm)
-        profile.configuration = Configuration(id: 1, cluster: "test")
+        var profile = ClusterProfile(nodeCount: nodeCount, configuration: Configuration(id: 1, cluster: "test"))
         profile.configuration.heartbeatInterval = .milliseconds(150)
         profile.configuration.electionTimeout = .milliseconds(600)...(.milliseconds(1200))
         profile.configuration.snapshotPolicy = SnapshotPolicy(entryCount: 10, logBytes: nil)
@@ -76,12 +75,12 @@ public final class TestCluster<Machine: StateMachine> {
         configure(&profile.configuration)
         try profile.configuration.validate()
         if profile.configuration.comparesCodableStates { profile.configuration.environment.applyObserver = determinism }
-        (profile.layout, profile.network, profile.leaseWindow) = (ClusterLayout(), NetworkProfile(), nil)
         (profile.makesSnapshots, profile.segmentBytes) = (Machine.makesSnapshots, 64 << 10)
         profile.faults = [.crashes, .powerFailures, .partitions, .clogs, .transfers, .pauses]
         profile.faultPause = 3_000_000_000
         self.guest = guest
-        simulation = try Simulation(seed: seed, profile: profile, guest: guest)
+        simulation = try SimulatedCluster(seed: seed, profile: profile, guest: guest)
+        guest.scheduler = simulation.scheduler
         faults = FaultPlan(profile: profile, seed: seed)
         random = RandomSource(seed: seed)
         simulation.begin()

@@ -5,7 +5,7 @@ internal import RaftApplication
 final class TestGuest<Machine: StateMachine>: SimulationGuest, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let makeMember: (NodeParts, TestGuest) throws -> SimulatedMember<Machine>
-    private var scheduler: Scheduler?
+    var scheduler: Scheduler?
     private(set) var members: [NodeID: SimulatedMember<Machine>] = [:]
     private(set) var effects: [(Any, EffectID)] = []
     var onEffect: (Any, EffectID) throws -> Void = { _, _ in }
@@ -26,8 +26,6 @@ final class TestGuest<Machine: StateMachine>: SimulationGuest, @unchecked Sendab
         return nil
     }
 
-    func enter(_ world: SimulationWorld) { scheduler = world.scheduler }
-
     func makeNode(_ parts: NodeParts) throws -> any RunningNode {
         let member = try makeMember(parts, self)
         members[parts.configuration.id] = member
@@ -37,14 +35,7 @@ final class TestGuest<Machine: StateMachine>: SimulationGuest, @unchecked Sendab
     func ended(_ node: NodeID, losingPower: Bool) { members[node] = nil }
     func end() { members = [:] }
 
-    // A test has no final audit.
+    // A test keeps no record of the nodes' data.
     func lostDisk(of node: NodeID) {}
     func appended(_ entry: Entry) {}
-    func begin() {}
-    func rest() {}
-    func beginAudit(writes: Int, through nodes: [NodeID]) {}
-    var auditIsDone: Bool { true }
-    func remaining(on nodes: [NodeID]) -> Violation? { nil }
-    func judge(isCutShort: Bool) {}
-    var counts: (acknowledged: Int, reads: Int, unknown: Int) { (0, 0, 0) }
 }

@@ -1,9 +1,9 @@
-internal import Raft
+package import Raft
 
 /// Checks terms, votes and leaders: which node begins a term, which one leads it, and for how long.
 ///
 /// It relies only on what disks, the network and statuses show, not on the reasons that a node gives.
-final class ElectionChecker {
+package final class ElectionChecker {
     /// The observed state of a running node.
     fileprivate final class Watch {
         var role = NodeRole.stopped
@@ -191,7 +191,9 @@ final class ElectionChecker {
     }
 
     /// The most by which any of these nodes may have lengthened its elections.
-    func longestPace(among nodes: [NodeID]) -> Int { Int(nodes.compactMap { watches[$0]?.pace.factor }.max() ?? 1) }
+    package func longestPace(among nodes: [NodeID]) -> Int {
+        Int(nodes.compactMap { watches[$0]?.pace.factor }.max() ?? 1)
+    }
 
     func arrived(from sender: NodeID, at node: NodeID, now: Int64) {
         guard let watch = watches[node] else { return }

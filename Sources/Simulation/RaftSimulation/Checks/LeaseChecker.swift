@@ -6,8 +6,8 @@ internal import Raft
 ///
 /// This is stricter than clients need, because it includes leaders that are paused or have no reads. The clocks in the
 /// simulation drift by no more than ``Configuration/maximumClockDrift``.
-enum LeaseChecker {
-    static func violation(_ nodes: [SimulatedNode], _ checker: SafetyChecker) -> Violation? {
+package enum LeaseChecker {
+    package static func violation(_ nodes: [SimulatedNode], _ checker: SafetyChecker) -> Violation? {
         guard let newest = checker.committed.last?.id.term else { return nil }
         // Only nodes of this cluster: a recovery creates another one.
         for node in nodes where node.checker === checker {

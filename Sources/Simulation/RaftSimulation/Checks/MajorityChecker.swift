@@ -9,9 +9,9 @@ internal import Raft
 /// This is checked from time to time while faults go on. The same majority must be connected all the time, each node
 /// with each other one. ``SafetyChecker/canElect(_:)`` has the other conditions. What the nodes think of their leader
 /// counts for nothing: a witness remembers one for ever.
-final class MajorityChecker {
+package final class MajorityChecker {
     /// Whether the network and the disks are good enough for elections to complete in the usual time.
-    var isFit: Bool
+    package var isFit: Bool
     /// A member of an older release may get no entries.
     private let hasOlderNodes: Bool
     private var majority: [NodeID] = []
@@ -22,7 +22,7 @@ final class MajorityChecker {
     /// nodes, and the pieces of snapshots.
     private var progress = (committed: 0, shortestLog: 0, copies: 0, pieces: 0)
 
-    init(_ profile: SimulationProfile) {
+    init(_ profile: ClusterProfile) {
         let layout = profile.layout
         // Timers that are derived from round trips are long enough for the distances.
         let timeout = layout.zoneCount > 0 ? layout.timingBounds : profile.configuration.electionTimeout
@@ -30,7 +30,7 @@ final class MajorityChecker {
         isFit =
             max(profile.network.lossPerMille, layout.lossPerMille) <= 10 && layout.bytesPerSecond == 0
             && profile.network.delay.upperBound * 6 < shortest && profile.diskLatency.upperBound * 6 < shortest
-        hasOlderNodes = profile.olderNodes != 0
+        hasOlderNodes = profile.ids.contains { profile.settings(of: $0).environment.supportedVersion != .newest }
     }
 
     /// - Parameter timeout: The longest election timeout of any node.

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// Records which coverage marks a run reaches, and decides which disturbances it has. The simulation's part of
 /// ``SimulationHooks``.
@@ -10,11 +10,11 @@ package final class MarkTally: SimulationHooks, @unchecked Sendable {
     package private(set) var marks = MarkSet()
     private let armed: Set<UInt8>
     private var random: RandomSource
-    var isDisturbing = true
+    package var isDisturbing = true
     /// Receives the events of sessions.
-    var sessions: SessionChecker?
+    package var sessions: SessionChecker?
     /// After a recovery: the nodes that are still in the old cluster, with its checker.
-    var oldSessions: [NodeID: SessionChecker] = [:]
+    package var oldSessions: [NodeID: SessionChecker] = [:]
 
     /// Chooses the active disturbances. Each one is active in a quarter of the runs, and then fires at a quarter of its
     /// opportunities, or less often.
@@ -32,19 +32,19 @@ package final class MarkTally: SimulationHooks, @unchecked Sendable {
         self.random = random
     }
 
-    func reached(_ mark: Mark) { marks.insert(mark) }
+    package func reached(_ mark: Mark) { marks.insert(mark) }
 
     private func sessions(of node: NodeID) -> SessionChecker? { oldSessions[node] ?? sessions }
-    func applied(_ event: SessionEvent, on node: NodeID) { sessions(of: node)?.applied(event, on: node) }
-    func sessions(_ digest: UInt64, through index: LogIndex, on node: NodeID) {
+    package func applied(_ event: SessionEvent, on node: NodeID) { sessions(of: node)?.applied(event, on: node) }
+    package func sessions(_ digest: UInt64, through index: LogIndex, on node: NodeID) {
         sessions(of: node)?.compare(digest, through: index, on: node)
     }
 
-    func expired(_ session: SessionID, unheardSince index: LogIndex, by id: LogID, on node: NodeID) {
+    package func expired(_ session: SessionID, unheardSince index: LogIndex, by id: LogID, on node: NodeID) {
         sessions(of: node)?.expired(session, unheardSince: index, by: id, on: node)
     }
 
-    func shouldInject(_ point: Disturbance) -> Bool {
+    package func shouldInject(_ point: Disturbance) -> Bool {
         guard isDisturbing, armed.contains(point.rawValue) else { return false }
         let odds: UInt64 =
             switch point {
@@ -59,7 +59,7 @@ package final class MarkTally: SimulationHooks, @unchecked Sendable {
 }
 
 /// A set of coverage marks.
-public struct MarkSet: Hashable, Sendable {
+package struct MarkSet: Hashable, Sendable {
     /// One bit for every possible raw value.
     private var words = SIMD4<UInt64>.zero
 
@@ -70,17 +70,17 @@ public struct MarkSet: Hashable, Sendable {
     private func contains(_ mark: Mark) -> Bool { words[Int(mark.rawValue / 64)] >> (mark.rawValue % 64) & 1 == 1 }
 
     /// The names of the marks that only runs with membership changes can reach.
-    public static let namesOfChurn = Set(
+    package static let namesOfChurn = Set(
         [
             Mark.learnerPromotedItself, .selfPromotionRefused, .leaverPassedOn, .changeRedirected, .memberBeganAnew,
             .changeRefusedForQuorum, .changeUndone,
         ].map { String(describing: $0) })
 
     /// The names of all marks, and whether this run has reached them.
-    public var all: [(name: String, isReached: Bool)] {
+    package var all: [(name: String, isReached: Bool)] {
         Mark.allCases.map { (String(describing: $0), contains($0)) }
     }
 
     /// The names of all marks.
-    public static var names: [String] { Mark.allCases.map { String(describing: $0) } }
+    package static var names: [String] { Mark.allCases.map { String(describing: $0) } }
 }

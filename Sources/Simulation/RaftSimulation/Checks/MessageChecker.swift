@@ -1,7 +1,7 @@
-internal import Raft
+package import Raft
 
 /// Checks the claims in a message against what its sender could know.
-struct MessageChecker {
+package struct MessageChecker {
     /// The terms in which a leader has told each node to campaign (TimeoutNow).
     private var orders: [NodeID: Set<Term>] = [:]
     /// For each node, its newest freshness marks, and the last entry that was acknowledged when it first sent each
@@ -12,7 +12,9 @@ struct MessageChecker {
     /// The nodes that play an older release.
     var olderNodes: Set<NodeID> = []
 
-    mutating func acknowledged(through index: LogIndex) { acknowledged = max(acknowledged, index) }
+    package init() {}
+
+    package mutating func acknowledged(through index: LogIndex) { acknowledged = max(acknowledged, index) }
 
     mutating func ordered(_ node: NodeID, toCampaignIn term: Term) { orders[node, default: []].insert(term) }
 

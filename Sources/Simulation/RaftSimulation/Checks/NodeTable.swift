@@ -18,7 +18,7 @@ package struct NodeTable<Value> {
         }
     }
 
-    subscript(_ id: NodeID, default value: @autoclosure () -> Value) -> Value {
+    package subscript(_ id: NodeID, default value: @autoclosure () -> Value) -> Value {
         get { self[id] ?? value() }
         _modify {
             if self[id] == nil { self[id] = value() }

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// Checks how each node handles session commands (I18, I20, I33).
-final class SessionChecker: @unchecked Sendable {
+package final class SessionChecker: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private struct Number: Hashable {
         var session: SessionID
@@ -18,7 +18,7 @@ final class SessionChecker: @unchecked Sendable {
     var leastSilence: Int64 = 0
     private let fail: (_ invariant: String, _ text: String) -> Void
 
-    init(_ fail: @escaping (_ invariant: String, _ text: String) -> Void) { self.fail = fail }
+    package init(_ fail: @escaping (_ invariant: String, _ text: String) -> Void) { self.fail = fail }
 
     /// Adopts the results for those entries that a recovered cluster has kept.
     func takeOver(_ old: SessionChecker, through ids: Set<LogID>) {

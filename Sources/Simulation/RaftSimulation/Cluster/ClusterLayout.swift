@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 /// Where the nodes of a run are, how far apart their zones are, and which node is a witness.
 ///
@@ -6,29 +6,29 @@ internal import Raft
 /// all nodes are in one place, and each has the timers of its own settings.
 package struct ClusterLayout: Hashable, Sendable {
     /// 0 for a run without zones. The nodes are spread over the zones in order of id.
-    var zoneCount = 0
+    package var zoneCount = 0
     /// How long a message takes from one zone to another, in nanoseconds, in addition to its time inside a zone: between
     /// zones 1 and 2, 1 and 3, and 2 and 3. The same in both directions.
-    var delays: [Int64] = [0, 0, 0]
+    package var delays: [Int64] = [0, 0, 0]
     /// The maximum additional delay of a message between zones, in nanoseconds.
-    var jitter: Int64 = 0
+    package var jitter: Int64 = 0
     /// How many messages in 1000 are lost between zones.
-    var lossPerMille = 0
+    package var lossPerMille = 0
     /// How many bytes per second pass from one zone to another. 0 for no limit.
-    var bytesPerSecond = 0
+    package var bytesPerSecond = 0
     /// See ``Configuration/timingBounds``.
-    var timingBounds: ClosedRange<Duration> = .milliseconds(400)...(.seconds(10))
+    package var timingBounds: ClosedRange<Duration> = .milliseconds(400)...(.seconds(10))
     /// The number of the zone in which the cluster should be led at first, or 0 for any.
-    var preferredZone = 0
+    package var preferredZone = 0
     /// In how many zones an entry must be on disk at first before it counts as committed.
-    var durableZones = 1
+    package var durableZones = 1
     /// If not 0, an operator changes zones, the preferred zone and the number of copies. The requests are drawn from this
     /// seed.
-    var changes: UInt64 = 0
+    package var changes: UInt64 = 0
     /// The id of the node that is a witness, or 0 if there is none.
-    var witness = 0
+    package var witness = 0
     /// Whether the first configuration says all this. Otherwise the leader learns it from the nodes.
-    var isRecorded = true
+    package var isRecorded = true
 
     package init(
         zoneCount: Int = 0, durableZones: Int = 1, witness: Int = 0, delays: [Int64] = [0, 0, 0], preferredZone: Int = 0
@@ -38,22 +38,24 @@ package struct ClusterLayout: Hashable, Sendable {
         self.preferredZone = preferredZone
     }
 
-    func zone(of node: NodeID) -> Int { zoneCount == 0 ? 0 : Int(node.rawValue - 1) % zoneCount + 1 }
+    package func zone(of node: NodeID) -> Int { zoneCount == 0 ? 0 : Int(node.rawValue - 1) % zoneCount + 1 }
 
     /// The name that the configuration has for a zone, or nil for zone 0.
-    static func name(ofZone zone: Int) -> String? { zone == 0 ? nil : "zone-\(zone)" }
+    package static func name(ofZone zone: Int) -> String? { zone == 0 ? nil : "zone-\(zone)" }
 
     /// The additional time of a message between these nodes without jitter, in nanoseconds. 0 within a zone.
-    func delay(_ a: NodeID, _ b: NodeID) -> Int64 {
+    package func delay(_ a: NodeID, _ b: NodeID) -> Int64 {
         let (near, far) = (min(zone(of: a), zone(of: b)), max(zone(of: a), zone(of: b)))
         return near == far ? 0 : delays[near + far - 3]
     }
 
     /// The longest time of a message between two zones, in nanoseconds.
-    var longestDelay: Int64 { zoneCount == 0 ? 0 : delays.prefix(zoneCount == 2 ? 1 : 3).reduce(0, max) + jitter }
+    package var longestDelay: Int64 {
+        zoneCount == 0 ? 0 : delays.prefix(zoneCount == 2 ? 1 : 3).reduce(0, max) + jitter
+    }
 
     /// Ends all problems between the zones. The distances stay.
-    mutating func repair() { (jitter, lossPerMille, bytesPerSecond) = (0, 0, 0) }
+    package mutating func repair() { (jitter, lossPerMille, bytesPerSecond) = (0, 0, 0) }
 }
 
 extension ClusterLayout: CustomStringConvertible {

@@ -1,7 +1,7 @@
 package import Raft
 
 /// A log store that reports to the checker what has become durable.
-final class ObservedLogStore: LogStore, @unchecked Sendable {
+package final class ObservedLogStore: LogStore, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private let inner: any LogStore
     private let node: NodeID
@@ -10,11 +10,13 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
     /// The directory of the segments.
     private let path: String
     /// The operations of the write in progress.
-    private(set) var underWay: [LogOperation] = []
+    package private(set) var underWay: [LogOperation] = []
     /// Whether the node is crashing in the middle of a write. Its result is then not reported.
-    var isFailing = false
+    package var isFailing = false
 
-    init(_ inner: any LogStore, node: NodeID, checker: SafetyChecker, fileSystem: SimulatedFileSystem, path: String) {
+    package init(
+        _ inner: any LogStore, node: NodeID, checker: SafetyChecker, fileSystem: SimulatedFileSystem, path: String
+    ) {
         self.inner = inner
         self.node = node
         self.checker = checker
@@ -26,7 +28,7 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
         (try? fileSystem.list(path))?.count(where: isCounted) ?? 0
     }
 
-    func open() throws -> RecoveredLog {
+    package func open() throws -> RecoveredLog {
         let broken = countNames { $0.hasSuffix(".broken") }
         let segments = countNames { !$0.hasSuffix(".broken") }
         let log = try inner.open()
@@ -38,7 +40,7 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
         return log
     }
 
-    func write(_ operations: [LogOperation]) throws {
+    package func write(_ operations: [LogOperation]) throws {
         // Operations that the store has kept for lack of room come first.
         underWay = underWay.isEmpty ? operations : underWay + operations
         let before = fileSystem.nameCount
@@ -49,13 +51,13 @@ final class ObservedLogStore: LogStore, @unchecked Sendable {
         underWay = []
     }
 
-    var shortage: RaftError? { inner.shortage }
+    package var shortage: RaftError? { inner.shortage }
 
-    func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
+    package func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
         try inner.read(from: first, through: last, maximumBytes: maximumBytes)
     }
 
-    func close() { inner.close() }
+    package func close() { inner.close() }
 }
 
 extension LogStore {

@@ -11,13 +11,13 @@ package final class SimulatedNode: @unchecked Sendable {
     package private(set) var checker: SafetyChecker
     package var settings: Configuration
     /// The initial members, or nil for a node that joins.
-    var members: ClusterConfiguration?
+    package var members: ClusterConfiguration?
     /// The data directory.
     package private(set) var path = "/data"
-    let segmentBytes: Int
+    package let segmentBytes: Int
     /// The time of a disk write without faults, in nanoseconds.
     private let usualLatency: ClosedRange<Int64>
-    private(set) var diskLatency: ClosedRange<Int64>
+    package private(set) var diskLatency: ClosedRange<Int64>
     private var applyLatency: ClosedRange<Int64>
     private let preparesSegments: Bool
     private let seed: UInt64
@@ -25,21 +25,21 @@ package final class SimulatedNode: @unchecked Sendable {
     let clock: NodeClock
     package let fileSystem = SimulatedFileSystem()
 
-    private(set) var lifetime: ProcessLifetime?
+    package private(set) var lifetime: ProcessLifetime?
     private var store: ObservedLogStore?
     private(set) var snapshots: ObservedSnapshotStore?
-    let makesSnapshots: Bool
+    package let makesSnapshots: Bool
     private var directory: DataDirectory?
     private(set) var peers: (any PeerMemory)?
     private(set) var isRecovered = false
     /// The node for whose generation this one has stopped.
-    private(set) var successor: NodeID?
-    private(set) var disk: SimulatedLoop?
+    package private(set) var successor: NodeID?
+    package private(set) var disk: SimulatedLoop?
     /// All loops of the current process. The first one is the node's own.
-    private(set) var loops: [SimulatedLoop] = []
+    package private(set) var loops: [SimulatedLoop] = []
     package private(set) var node: (any RunningNode)?
     /// The same node, if it runs the simulation's own state machine.
-    private(set) var storeNode: RaftNode<SimulatedStore>?
+    package private(set) var storeNode: RaftNode<SimulatedStore>?
     /// Provides another state machine for the node, or nil.
     let guest: (any SimulationGuest)?
     /// Whether the node may stop, or fail to start, because of a fault in its disk or state machine. Reset when the
@@ -69,7 +69,7 @@ package final class SimulatedNode: @unchecked Sendable {
     /// The end of the last pause, which may be in the future.
     private(set) var pausedUntil: Int64 = 0
     /// The time when the disk last got room again, or 0 if it was never full.
-    private(set) var roomSince: Int64 = 0
+    package private(set) var roomSince: Int64 = 0
     private(set) var hungUntil: Int64 = 0
     private(set) var startedAt: Int64 = 0
     /// The lease of the last status: the time on the node's own clock until which it may serve reads, and the term.
@@ -84,23 +84,41 @@ package final class SimulatedNode: @unchecked Sendable {
     /// Set if the states are compared: how the state differs from the right one. It is 0 for none, and at every start.
     package var flaw: Locked<UInt64>?
 
-    struct Setting {
+    package struct Setting {
         var configuration: Configuration
         /// The initial members, or nil for a node that joins.
         var members: ClusterConfiguration?
         var segmentBytes: Int
         var diskLatency: ClosedRange<Int64>
-        var applyLatency: ClosedRange<Int64> = 1_000...100_000
+        var applyLatency: ClosedRange<Int64>
         var preparesSegments: Bool
         /// Whether the node makes snapshots and purges its log.
-        var makesSnapshots = false
+        var makesSnapshots: Bool
         var clockOffset: Int64
         var seed: UInt64
         /// Receives the node's log lines.
         var log: @Sendable (String) -> Void
+
+        /// - Parameter applyLatency: Nil for a state machine of the usual speed.
+        package init(
+            configuration: Configuration, members: ClusterConfiguration?, segmentBytes: Int,
+            diskLatency: ClosedRange<Int64>, applyLatency: ClosedRange<Int64>? = nil, preparesSegments: Bool,
+            makesSnapshots: Bool, clockOffset: Int64, seed: UInt64, log: @escaping @Sendable (String) -> Void
+        ) {
+            self.configuration = configuration
+            self.members = members
+            self.segmentBytes = segmentBytes
+            self.diskLatency = diskLatency
+            self.applyLatency = applyLatency ?? 1_000...100_000
+            self.preparesSegments = preparesSegments
+            self.makesSnapshots = makesSnapshots
+            self.clockOffset = clockOffset
+            self.seed = seed
+            self.log = log
+        }
     }
 
-    init(
+    package init(
         _ setting: Setting, scheduler: Scheduler, network: SimulatedNetwork, checker: SafetyChecker,
         guest: (any SimulationGuest)? = nil
     ) {
@@ -132,7 +150,7 @@ package final class SimulatedNode: @unchecked Sendable {
 
     /// Returns random numbers that depend only on the node and the time. Removing one fault from a run must not change
     /// the random numbers of the others.
-    func randomness(_ purpose: UInt64) -> RandomSource {
+    package func randomness(_ purpose: UInt64) -> RandomSource {
         RandomSource(seed: seed ^ UInt64(bitPattern: scheduler.nanoseconds) &* 0x9E37_79B9_7F4A_7C15 ^ purpose)
     }
 
@@ -329,7 +347,7 @@ package final class SimulatedNode: @unchecked Sendable {
         scheduler.pause(lifetime, nanoseconds: nanoseconds)
     }
 
-    func slowDisk(_ latency: ClosedRange<Int64>) {
+    package func slowDisk(_ latency: ClosedRange<Int64>) {
         diskLatency = latency
         disk?.latency = latency
     }
@@ -350,7 +368,7 @@ package final class SimulatedNode: @unchecked Sendable {
     /// new incarnation, with the checker of the new cluster.
     ///
     /// - Parameter others: Other nodes whose data is available.
-    func recover(
+    package func recover(
         comparing others: [SimulatedNode] = [], supersedes: Bool = false,
         by checker: (RecoveryPlan) throws -> SafetyChecker
     ) throws {
@@ -372,7 +390,7 @@ package final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Assigns a node that has belonged to no cluster to the cluster of this checker.
-    func joins(_ checker: SafetyChecker) { self.checker = checker }
+    package func joins(_ checker: SafetyChecker) { self.checker = checker }
 
     func failMachine() {
         guard isUp else { return }
@@ -393,7 +411,7 @@ package final class SimulatedNode: @unchecked Sendable {
         disk?.hang(nanoseconds: nanoseconds)
     }
 
-    func failNext(_ operation: SimulatedFileSystem.Operation) {
+    package func failNext(_ operation: SimulatedFileSystem.Operation) {
         guard isUp else { return }
         isExcused = true
         isHealed = false
@@ -414,7 +432,7 @@ package final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Ends all faults of the node.
-    func heal() {
+    package func heal() {
         isHealed = true
         // The node may have been stopped by an event of another node, and not been observed since.
         if crashAtName != nil, fileSystem.hasStopped { crash(losingPower: false) }
@@ -437,7 +455,7 @@ package final class SimulatedNode: @unchecked Sendable {
     // MARK: Observation
 
     /// Checks the node after an event.
-    func observe() {
+    package func observe() {
         if let awaited = crashInWrite, disk?.isBusy == true {
             crash(losingPower: awaited.losingPower, afterChanges: awaited.changes)
             if awaited.restarts { start() }
@@ -531,7 +549,7 @@ package final class SimulatedNode: @unchecked Sendable {
     // MARK: State
 
     /// A line about the node's state, for reports.
-    var line: String {
+    package var line: String {
         guard let status = node?.status else {
             return "node \(id): down\(stopReason.map { ", because \($0)" } ?? "")\(isRotten ? ", rotten" : "")"
         }
@@ -624,7 +642,7 @@ package final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Replaces the node by a new one with the same id and an empty disk, in the cluster of this checker.
-    func join(_ checker: SafetyChecker) {
+    package func join(_ checker: SafetyChecker) {
         crash(losingPower: false)
         fileSystem.loseEverything()
         members = nil
@@ -646,7 +664,7 @@ package final class SimulatedNode: @unchecked Sendable {
         return place
     }
 
-    func ask(_ request: MembershipRequest, guardedBy guarding: MemberGuard = .nothing) {
+    package func ask(_ request: MembershipRequest, guardedBy guarding: MemberGuard = .nothing) {
         change(.membership(request), guardedBy: guarding)
     }
 
@@ -710,7 +728,7 @@ extension SimulatedNode {
     }
 
     /// The timers in force: those of the cluster's configuration, or the node's own.
-    var timing: ClusterTiming {
+    package var timing: ClusterTiming {
         node?.withStatus { $0.configuration?.policy.timing }
             ?? ClusterTiming(
                 heartbeatInterval: settings.heartbeatInterval, electionTimeout: settings.electionTimeout)
@@ -718,7 +736,7 @@ extension SimulatedNode {
 
     /// Whether the disk has had room, and has responded, long enough for the node to notice. The node checks once a
     /// second.
-    var hasHadRoom: Bool {
+    package var hasHadRoom: Bool {
         let enough: Int64 = 3_000_000_000
         let since = max(roomSince, pausedUntil, hungUntil)
         return !fileSystem.isLimited && !isWriting && scheduler.nanoseconds - since > enough

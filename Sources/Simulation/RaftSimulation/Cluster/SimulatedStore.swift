@@ -1,29 +1,29 @@
-internal import Raft
+package import Raft
 
 /// The state machine of the simulated cluster: a small key-value store. Each command has a unique serial number, so
 /// that the checker can recognize it everywhere.
-struct SimulatedStore: StateMachine {
-    struct Command: ReplicatedCommand, Hashable {
-        enum Change: Hashable {
+package struct SimulatedStore: StateMachine {
+    package struct Command: ReplicatedCommand, Hashable {
+        package enum Change: Hashable {
             case put(String)
             /// Sets the new value if the current one is equal to `expected`. Nil expects that there is none.
             case compareAndSwap(expected: String?, new: String)
             case append(String)
         }
-        var serial: UInt64
-        var key: String
-        var change: Change
+        package var serial: UInt64
+        package var key: String
+        package var change: Change
         /// The number of additional bytes without meaning. They give entries different sizes.
-        var padding = 0
+        package var padding = 0
 
-        init(serial: UInt64, key: String, _ change: Change, padding: Int = 0) {
+        package init(serial: UInt64, key: String, _ change: Change, padding: Int = 0) {
             self.serial = serial
             self.key = key
             self.change = change
             self.padding = padding
         }
 
-        func encode(into bytes: inout [UInt8]) {
+        package func encode(into bytes: inout [UInt8]) {
             func add(_ text: String) {
                 bytes.append(UInt8(truncatingIfNeeded: text.utf8.count))
                 bytes.append(UInt8(truncatingIfNeeded: text.utf8.count >> 8))
@@ -46,7 +46,7 @@ struct SimulatedStore: StateMachine {
             bytes.append(contentsOf: repeatElement(0xA5, count: padding))
         }
 
-        init(decoding bytes: ArraySlice<UInt8>) throws {
+        package init(decoding bytes: ArraySlice<UInt8>) throws {
             let corrupt = RaftError(.corrupt, "cannot decode a command of \(bytes.count) bytes")
             var rest = bytes
             func take(_ count: Int) throws -> ArraySlice<UInt8> {
@@ -73,40 +73,40 @@ struct SimulatedStore: StateMachine {
     }
 
     /// The result of a command, and its index in the log.
-    struct Output: Hashable, ReplicatedOutput {
-        var index: LogIndex
+    package struct Output: Hashable, ReplicatedOutput {
+        package var index: LogIndex
         /// False for a compare-and-swap that did not swap.
-        var isDone: Bool
+        package var isDone: Bool
 
-        init(index: LogIndex, isDone: Bool) {
+        package init(index: LogIndex, isDone: Bool) {
             self.index = index
             self.isDone = isDone
         }
-        func encode(into bytes: inout [UInt8]) {
+        package func encode(into bytes: inout [UInt8]) {
             index.rawValue.encode(into: &bytes)
             isDone.encode(into: &bytes)
         }
-        init(decoding bytes: ArraySlice<UInt8>) throws {
+        package init(decoding bytes: ArraySlice<UInt8>) throws {
             index = LogIndex(try UInt64(decoding: bytes.prefix(8)))
             isDone = try Bool(decoding: bytes.dropFirst(8))
         }
     }
 
-    static let execution = StateMachineExecution.inline
+    package static let execution = StateMachineExecution.inline
     /// Reports each applied command, and the state after it, to the checker.
     let onApply: @Sendable (UInt64, LogID, _ state: UInt64) -> Void
     /// Called before each command. An error that it throws is thrown by the state machine.
     let willApply: @Sendable () throws -> Void
-    private(set) var values: [String: String] = [:]
-    private(set) var last: LogIndex = 0
+    package private(set) var values: [String: String] = [:]
+    package private(set) var last: LogIndex = 0
     /// A hash over all changes so far and their results.
     private(set) var hash: UInt64 = 0xCBF2_9CE4_8422_2325
 
     /// A wrong part of the state, which only its digest and its snapshots show; nil if states are not compared.
     private let flaw: Locked<UInt64>?
-    var stateDigest: UInt64? { flaw?.withLock { hash ^ $0 } }
+    package var stateDigest: UInt64? { flaw?.withLock { hash ^ $0 } }
 
-    static let makesSnapshots = true
+    package static let makesSnapshots = true
     /// Reports a restored state, and the last command in it, to the checker.
     let onRestore: @Sendable (_ state: UInt64, LogIndex, LogID) -> Void
 
@@ -120,7 +120,7 @@ struct SimulatedStore: StateMachine {
         self.onRestore = onRestore
     }
 
-    mutating func apply(_ command: Command, at id: LogID) throws -> Output {
+    package mutating func apply(_ command: Command, at id: LogID) throws -> Output {
         try willApply()
         var isDone = true
         switch command.change {
@@ -139,7 +139,7 @@ struct SimulatedStore: StateMachine {
     // MARK: Snapshots
 
     /// The snapshot is text: the index of the last command, the hash, any flaw, and each key with its value, ordered by key.
-    mutating func snapshot() -> StateSnapshot {
+    package mutating func snapshot() -> StateSnapshot {
         let value = flaw?.withLock { $0 } ?? 0
         let suffix = value == 0 ? "" : " \(value)"
         return StateSnapshot { [last, hash, values] write in
@@ -150,7 +150,7 @@ struct SimulatedStore: StateMachine {
         }
     }
 
-    mutating func restore(_ contents: inout SnapshotContents, through id: LogID) throws {
+    package mutating func restore(_ contents: inout SnapshotContents, through id: LogID) throws {
         let corrupt = RaftError(.corrupt, "cannot decode a snapshot")
         let text = String(decoding: try contents.all(), as: UTF8.self)
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()

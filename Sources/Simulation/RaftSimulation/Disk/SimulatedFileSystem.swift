@@ -1,14 +1,14 @@
-public import Raft
-public import RaftStorage
+package import Raft
+package import RaftStorage
 
 /// A disk in memory that loses the same data in a crash as a real disk may lose.
 ///
 /// Every file and directory has a current state, which reads see, and a durable one. In ``crash(using:)``, each write
 /// without a sync survives as a whole, in some of its 512-byte sectors, or not at all. Each creation, renaming or
 /// removal without a sync of the directory survives or not. Any combination is possible. Nothing else here is random.
-public final class SimulatedFileSystem: StorageFileSystem {
+package final class SimulatedFileSystem: StorageFileSystem {
     /// An operation that can be made to fail.
-    public enum Operation: Hashable, Sendable {
+    package enum Operation: Hashable, Sendable {
         case write
         /// The sync of a file or a directory.
         case sync
@@ -17,49 +17,49 @@ public final class SimulatedFileSystem: StorageFileSystem {
     private let disk: Locked<SimulatedDisk>
 
     /// Creates an empty disk with one directory, `/`.
-    public init() { disk = Locked(SimulatedDisk()) }
+    package init() { disk = Locked(SimulatedDisk()) }
 
     /// Creates a disk with the state of another one at some moment.
     init(_ disk: SimulatedDisk) { self.disk = Locked(disk) }
 
-    public var processID: Int { 1 }
+    package var processID: Int { 1 }
 
     // MARK: Faults
 
     /// Simulates a power failure. Open files are closed, locks are released, and any part of the data without a sync
     /// survives.
-    public func crash(using generator: inout some RandomNumberGenerator) {
+    package func crash(using generator: inout some RandomNumberGenerator) {
         disk.withLock { $0.crash(using: &generator) }
     }
 
     /// Simulates the end of the process, but not of the machine. Open files are closed, locks are released, and no data
     /// is lost.
-    public func killProcess() { disk.withLock { $0.beginLifetime() } }
+    package func killProcess() { disk.withLock { $0.beginLifetime() } }
 
     /// Stops the machine after `count` more changes (writes, syncs, creations, renamings or removals). After that every
     /// call fails, until ``crash(using:)`` or ``killProcess()``.
-    public func stop(afterChanges count: Int) { disk.withLock { $0.remainingChanges = count } }
+    package func stop(afterChanges count: Int) { disk.withLock { $0.remainingChanges = count } }
 
     /// Stops the machine when this many names have been created or changed, before their directory is synced. After
     /// that every call fails. Nil cancels the stop.
-    public func stop(atName count: Int?) { disk.withLock { $0.remainingNames = count } }
+    package func stop(atName count: Int?) { disk.withLock { $0.remainingNames = count } }
 
     /// Whether the machine has stopped, so that every call fails.
-    public var hasStopped: Bool { disk.withLock { $0.isStopped } }
+    package var hasStopped: Bool { disk.withLock { $0.isStopped } }
 
     /// The number of changes so far.
-    public var changeCount: Int { disk.withLock { $0.changeCount } }
+    package var changeCount: Int { disk.withLock { $0.changeCount } }
 
     /// Makes the next `operation` on a path that contains `text` fail with an input/output error.
-    public func failNext(_ operation: Operation, at text: String) {
+    package func failNext(_ operation: Operation, at text: String) {
         disk.withLock { $0.faults.append((operation, text)) }
     }
 
     /// Limits the total size of all files in bytes. Writes beyond the limit fail. Nil removes the limit.
-    public func limitCapacity(_ bytes: Int?) { disk.withLock { $0.capacity = bytes } }
+    package func limitCapacity(_ bytes: Int?) { disk.withLock { $0.capacity = bytes } }
 
     /// Deletes all files and continues with an empty disk.
-    public func loseEverything() {
+    package func loseEverything() {
         disk.withLock {
             $0.loseNames()
             $0.lifetime += 1
@@ -79,68 +79,68 @@ public final class SimulatedFileSystem: StorageFileSystem {
     package func erase() { disk.withLock { $0.erase() } }
 
     /// Whether the capacity is limited.
-    public var isLimited: Bool { disk.withLock { $0.capacity != nil } }
+    package var isLimited: Bool { disk.withLock { $0.capacity != nil } }
 
     /// The number of files and directories.
-    public var nameCount: Int { disk.withLock { $0.nameCount } }
+    package var nameCount: Int { disk.withLock { $0.nameCount } }
 
     /// The total size of all files.
-    public var byteCount: Int { disk.withLock { $0.byteCount } }
+    package var byteCount: Int { disk.withLock { $0.byteCount } }
 
     /// Cancels all requested failures.
-    public func clearFaults() { disk.withLock { $0.faults = [] } }
+    package func clearFaults() { disk.withLock { $0.faults = [] } }
 
     /// Whether there are name changes in a directory that was not synced after them.
-    public var hasPendingNames: Bool { disk.withLock { $0.hasPendingNames } }
+    package var hasPendingNames: Bool { disk.withLock { $0.hasPendingNames } }
 
     /// Flips bits of a file, in both its current and its durable state.
-    public func damage(_ path: String, at offset: Int, mask: UInt8 = 1) {
+    package func damage(_ path: String, at offset: Int, mask: UInt8 = 1) {
         disk.withLock { $0.damage(path, at: offset, mask: mask) }
     }
 
     /// Returns the current content of a file.
-    public func contents(of path: String) -> [UInt8]? { disk.withLock { $0.file(path)?.current } }
+    package func contents(of path: String) -> [UInt8]? { disk.withLock { $0.file(path)?.current } }
 
     /// Replaces the content of a file, durably. Nil removes the file.
-    public func setContents(of path: String, to bytes: [UInt8]?) { disk.withLock { $0.set(path, to: bytes) } }
+    package func setContents(of path: String, to bytes: [UInt8]?) { disk.withLock { $0.set(path, to: bytes) } }
 
     /// Returns the paths and contents of all files, to compare them later.
-    public func snapshot() -> [String: [UInt8]] { disk.withLock { $0.snapshot() } }
+    package func snapshot() -> [String: [UInt8]] { disk.withLock { $0.snapshot() } }
 
     // MARK: FileSystem
 
-    public func kind(of path: String) throws(RaftError) -> FileKind? {
+    package func kind(of path: String) throws(RaftError) -> FileKind? {
         try disk.withLock { disk throws(RaftError) in
             try disk.requireRunning()
             return disk.node(path).map { $0.isDirectory ? .directory : .file }
         }
     }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
+    package func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let (inode, lifetime) = try disk.withLock { disk throws(RaftError) in (try disk.open(path, mode), disk.lifetime)
         }
         return SimulatedFile(path: path, inode: inode, lifetime: lifetime, disk: disk)
     }
 
-    public func rename(_ path: String, to newPath: String) throws(RaftError) {
+    package func rename(_ path: String, to newPath: String) throws(RaftError) {
         try disk.withLock { disk throws(RaftError) in try disk.rename(path, to: newPath) }
     }
 
     /// Removes a file. This is durable after a sync of the directory. Until then, a crash may restore the file.
-    public func remove(_ path: String) throws(RaftError) {
+    package func remove(_ path: String) throws(RaftError) {
         try disk.withLock { disk throws(RaftError) in try disk.remove(path) }
     }
 
-    public func list(_ directory: String) throws(RaftError) -> [String] {
+    package func list(_ directory: String) throws(RaftError) -> [String] {
         try disk.withLock { disk throws(RaftError) in try disk.list(directory) }
     }
 
-    public func makeDirectory(_ path: String) throws(RaftError) {
+    package func makeDirectory(_ path: String) throws(RaftError) {
         try disk.withLock { disk throws(RaftError) in try disk.makeDirectory(path) }
     }
 
     /// Makes all creations, renamings and removals in the directory durable.
-    public func syncDirectory(_ path: String) throws(RaftError) {
+    package func syncDirectory(_ path: String) throws(RaftError) {
         try disk.withLock { disk throws(RaftError) in try disk.syncDirectory(path) }
     }
 }

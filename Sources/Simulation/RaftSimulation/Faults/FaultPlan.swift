@@ -1,8 +1,8 @@
 internal import Raft
 
 /// Draws the faults of a run one after another, while it runs. The next fault depends on which nodes lead or are down.
-struct FaultPlan {
-    private let kinds: SimulationProfile.Kinds
+package struct FaultPlan {
+    private let kinds: FaultKinds
     private let maximumPause: Int64
     private let electionTimeout: Int64
     /// The maximum time of a message without faults, in nanoseconds.
@@ -45,9 +45,9 @@ struct FaultPlan {
     /// The maximum clock drift in parts per million.
     private let clockDrift: Int
 
-    init(profile: SimulationProfile, seed: UInt64) {
+    package init(profile: ClusterProfile, seed: UInt64) {
         kinds = profile.faults
-        hastensAll = profile.name == .keyvalue
+        hastensAll = profile.hastensAllClocks
         clockDrift = profile.configuration.maximumClockDrift
         maximumPause = profile.faultPause
         electionTimeout = profile.configuration.electionTimeout.upperBound.nanoseconds
@@ -58,7 +58,7 @@ struct FaultPlan {
     }
 
     /// Returns the time until the next fault, in nanoseconds.
-    mutating func pause() -> Int64 {
+    package mutating func pause() -> Int64 {
         switch followUp {
         case .none: break
         case .flicker, .flickerInWrites: return draw(100_000...(chance(50) ? 20_000_000 : electionTimeout / 3))
@@ -88,14 +88,14 @@ struct FaultPlan {
     }
 
     /// Returns the next faults or repairs.
-    mutating func next(_ nodes: [SimulatedNode]) -> [Fault] {
+    package mutating func next(_ nodes: [SimulatedNode]) -> [Fault] {
         let victim = nodes[Int(random.next() % UInt64(nodes.count))]
         // The leader is only one of many nodes, but faults matter most there. Prefer it.
         let leader = nodes.last { $0.role == .leader }
         let chosen = chance(35) ? leader ?? victim : victim
         if let faults = follow(nodes, leader) { return faults }
         if earlyCount > 0, let faults = early(nodes) { return faults }
-        var choices: [(SimulationProfile.Kinds, weight: UInt64)] = [
+        var choices: [(FaultKinds, weight: UInt64)] = [
             (.crashes, 4), (.partitions, 3), (.clogs, 2), (.transfers, 2), (.pauses, 2), (.diskErrors, 2),
             (.slowDisks, 2), (.rot, 1), (.rotEverywhere, 1), (.drift, hastensAll ? 4 : 1), (.lostDisks, 1),
             (.machineFailures, 1), (.churn, 6), (.snapshots, 2), (.powerFailures, 2), (.strokes, 4),

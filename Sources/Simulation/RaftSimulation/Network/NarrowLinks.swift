@@ -4,7 +4,7 @@ internal import Raft
 ///
 /// TCP repeats the lost packet for ever, so nothing that follows it on the connection arrives. The transport closes the
 /// silent connection, and the next one carries small messages again.
-struct NarrowLinks {
+package struct NarrowLinks {
     /// All links from one process to another share a connection. Snapshots have one of their own.
     struct Connection: Equatable {
         let from: ProcessLifetime
@@ -27,7 +27,7 @@ struct NarrowLinks {
     static let stallTimeout: Int64 = 6_000_000_000
 
     /// The most data in a message that passes, for each direction that has a limit.
-    var maximumBytes: [NodePair: Int] = [:]
+    package var maximumBytes: [NodePair: Int] = [:]
     private var stalled: [Connection] = []
 
     mutating func send(_ bytes: Int, on connection: Connection) -> Fate {

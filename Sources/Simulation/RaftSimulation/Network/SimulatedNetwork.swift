@@ -1,35 +1,37 @@
 package import Raft
 
 /// The behaviour of the network in a run.
-public struct NetworkProfile: Sendable {
+package struct NetworkProfile: Sendable {
     /// The delay of a message in one direction, in nanoseconds.
-    public var delay: ClosedRange<Int64> = 50_000...2_000_000
+    package var delay: ClosedRange<Int64> = 50_000...2_000_000
     /// How many messages in 1000 are lost.
-    public var lossPerMille = 0
+    package var lossPerMille = 0
     /// How many messages in 1000 arrive twice.
-    public var duplicatePerMille = 0
+    package var duplicatePerMille = 0
     /// How many messages in 1000 are additionally delayed by ``strayDelay``. Of second copies, half are.
-    public var strayPerMille = 0
-    public var strayDelay: ClosedRange<Int64> = 200_000_000...2_400_000_000
+    package var strayPerMille = 0
+    package var strayDelay: ClosedRange<Int64> = 200_000_000...2_400_000_000
     /// Whether messages in one direction arrive in the order in which they were sent.
-    public var isOrdered = true
+    package var isOrdered = true
     /// Whether replies may still arrive for a while after their link was closed, as in a race between the two.
-    public var letsRepliesSlip = false
+    package var letsRepliesSlip = false
     /// The time after which links break that are cut off, in nanoseconds.
-    public var keepalive: Int64 = 400_000_000
+    package var keepalive: Int64 = 400_000_000
+
+    package init() {}
 }
 
 /// The network between simulated nodes. It can delay, lose, duplicate and reorder messages, and cut connections.
 package final class SimulatedNetwork: @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
-    typealias Pair = NodePair
+    package typealias Pair = NodePair
 
     let scheduler: Scheduler
     package var profile: NetworkProfile
     /// Where the nodes are.
-    var layout = ClusterLayout()
+    package var layout = ClusterLayout()
     /// The additional time of a message in each direction, in nanoseconds. Scenarios set it in place of a layout.
-    var distances: [Pair: Int64] = [:]
+    package var distances: [Pair: Int64] = [:]
     /// For each connection between two zones, when everything that was sent on it has left a link of limited speed.
     private var busyUntil: [Pair: Int64] = [:]
     private var random: RandomSource
@@ -39,10 +41,10 @@ package final class SimulatedNetwork: @unchecked Sendable {
         [:]
     private var links: [SimulatedLink] = []
     /// The directions that lose all messages: those of ``setCut(_:)`` and those of ``setLastingCut(_:)``.
-    private(set) var cut: Set<Pair> = []
+    package private(set) var cut: Set<Pair> = []
     private var passingCut: Set<Pair> = []
     private var lastingCut: Set<Pair> = []
-    var narrowLinks = NarrowLinks()
+    package var narrowLinks = NarrowLinks()
     /// Whether cuts may reset and refuse connections, as firewalls do, and whether the current cut does.
     var mayRefuse = false
     private var cutsRefuse = false
@@ -52,49 +54,49 @@ package final class SimulatedNetwork: @unchecked Sendable {
     private var unreachable: Set<NodeID> = []
     /// Whether a node learns the incarnation of a peer when it connects. If not, leaders record no incarnations, and
     /// logs contain only the entries of callers.
-    var revealsIncarnations = true
+    package var revealsIncarnations = true
     /// The arrival time of the newest message in each direction.
     @exclusivity(unchecked) private var newest: [Pair: Int64] = [:]
     /// The time when each clogged direction works again.
     @exclusivity(unchecked) private var clogged: [Pair: Int64] = [:]
     /// The number of requests that were sent so far.
-    private(set) var requestCount = 0
+    package private(set) var requestCount = 0
     /// The number of pieces of snapshots that have arrived so far.
     private(set) var snapshotPieceCount = 0
     /// Called for every request and its destination.
-    var onRequest: (PeerRequest, NodeID) -> Void = { _, _ in }
+    package var onRequest: (PeerRequest, NodeID) -> Void = { _, _ in }
     /// Called for every reply, its sender, and its destination.
-    var onReply: (PeerReply, NodeID, NodeID) -> Void = { _, _, _ in }
+    package var onReply: (PeerReply, NodeID, NodeID) -> Void = { _, _, _ in }
     /// Called for every message. If it returns false, the message is held until the closure is called.
-    var gate: ((Traffic, _ pass: @escaping () -> Void) -> Bool)?
+    package var gate: ((Traffic, _ pass: @escaping () -> Void) -> Bool)?
     /// Called for every message that arrives, with the sending and the receiving process.
-    var onArrival: (ProcessLifetime, ProcessLifetime) -> Void = { _, _ in }
+    package var onArrival: (ProcessLifetime, ProcessLifetime) -> Void = { _, _ in }
     /// Called for every request that arrives, before its receiver gets it.
     var onRequestArrival: (PeerRequest, NodeID) -> Void = { _, _ in }
     /// Called for every reply that arrives, with its sender, its destination, and whether its link is still open.
-    var onReplyArrival: (PeerReply, NodeID, NodeID, _ isOnOpenLink: Bool) -> Void = { _, _, _, _ in }
+    package var onReplyArrival: (PeerReply, NodeID, NodeID, _ isOnOpenLink: Bool) -> Void = { _, _, _, _ in }
     var onMark: (Mark) -> Void = { _ in }
 
-    init(scheduler: Scheduler, profile: NetworkProfile, seed: UInt64) {
+    package init(scheduler: Scheduler, profile: NetworkProfile, seed: UInt64) {
         self.scheduler = scheduler
         self.profile = profile
         random = RandomSource(seed: seed)
         breaks = RandomSource(seed: seed ^ 0xB4EA)
     }
 
-    func transport(for lifetime: ProcessLifetime) -> any Transport {
+    package func transport(for lifetime: ProcessLifetime) -> any Transport {
         SimulatedTransport(network: self, lifetime: lifetime)
     }
 
     // MARK: Faults
 
-    func setCut(_ pairs: Set<Pair>) {
+    package func setCut(_ pairs: Set<Pair>) {
         passingCut = pairs
         applyCut(passingCut.union(lastingCut))
     }
 
     /// For ``LastingFaults``, whose cuts come and go whatever other faults do.
-    func setLastingCut(_ pairs: Set<Pair>) {
+    package func setLastingCut(_ pairs: Set<Pair>) {
         guard pairs != lastingCut else { return }
         lastingCut = pairs
         applyCut(passingCut.union(lastingCut))

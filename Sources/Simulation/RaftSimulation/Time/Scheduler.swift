@@ -1,11 +1,11 @@
 internal import DequeModule
 internal import HeapModule
-public import Raft
+package import Raft
 
 /// The time of the simulation: a queue of all future events, which run in order on one thread.
 ///
 /// Events with the same time run in an order drawn from the seed. The scheduler never reads a real clock.
-public final class Scheduler: @unchecked Sendable {
+package final class Scheduler: @unchecked Sendable {
     // @unchecked: a simulation runs in one thread, and no other thread touches any part of it. Checks for overlapping
     // accesses are disabled for what every event uses; an event never runs inside another one.
 
@@ -48,9 +48,9 @@ public final class Scheduler: @unchecked Sendable {
     package private(set) var lastNode: NodeID?
 
     /// - Parameter seed: Determines the order of events with the same time.
-    public init(seed: UInt64) { ties = RandomSource(seed: seed) }
+    package init(seed: UInt64) { ties = RandomSource(seed: seed) }
 
-    public var now: Instant { .nanoseconds(nanoseconds) }
+    package var now: Instant { .nanoseconds(nanoseconds) }
 
     /// Runs `body` after `delay` nanoseconds, unless the process `lifetime` has ended by then.
     package func schedule(after delay: Int64, lifetime: ProcessLifetime? = nil, _ body: @escaping () -> Void) {
@@ -151,7 +151,7 @@ package final class NodeClock: @unchecked Sendable {
 }
 
 /// A loop in virtual time. Work runs in the order in which it was posted, each piece after a short random time.
-public final class SimulatedLoop: Loop, @unchecked Sendable {
+package final class SimulatedLoop: Loop, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     private enum Work {
         case unit(any Activated)
@@ -162,7 +162,7 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
     private let clock: NodeClock
     private var random: RandomSource
     /// The time that one piece of work takes, in nanoseconds.
-    var latency: ClosedRange<Int64>
+    package var latency: ClosedRange<Int64>
     @exclusivity(unchecked) private var queue: Deque<Work> = []
     private var busyUntil: Int64 = 0
     private struct Timer {
@@ -197,10 +197,10 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
         random = RandomSource(seed: seed)
     }
 
-    public var now: Instant { .nanoseconds(clock.nanoseconds) + ahead }
+    package var now: Instant { .nanoseconds(clock.nanoseconds) + ahead }
 
-    public func post(_ unit: any Activated) { add(.unit(unit)) }
-    public func enqueue(_ job: consuming ExecutorJob) { add(.job(UnownedJob(job))) }
+    package func post(_ unit: any Activated) { add(.unit(unit)) }
+    package func enqueue(_ job: consuming ExecutorJob) { add(.job(UnownedJob(job))) }
 
     private func add(_ work: Work) {
         guard lifetime.isAlive else { return }
@@ -210,7 +210,7 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
         scheduler.schedule(after: busyUntil - scheduler.nanoseconds, lifetime, .turn(self))
     }
 
-    public func after(_ delay: Duration, _ unit: any Activated) {
+    package func after(_ delay: Duration, _ unit: any Activated) {
         timerOrder += 1
         let order = timerOrder
         timers.append(Timer(order: order, due: now + delay, unit: unit))
@@ -224,15 +224,15 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
     }
 
     /// Advances this loop's clock. Timers that become due fire at once.
-    func skip(_ duration: Duration) {
+    package func skip(_ duration: Duration) {
         ahead += duration
         for timer in timers.filter({ $0.due <= now }) { fire(timer.order) }
     }
 
     /// Stops the loop, like a suspended process or a disk that does not respond. Posted work waits.
-    func hold() { isHeld = true }
+    package func hold() { isHeld = true }
 
-    func release() {
+    package func release() {
         guard isHeld else { return }
         isHeld = false
         for _ in 0..<owed { scheduler.schedule(after: 0, lifetime, .turn(self)) }
@@ -266,8 +266,8 @@ public final class SimulatedLoop: Loop, @unchecked Sendable {
     /// Delays all new work by this time.
     package func hang(nanoseconds: Int64) { busyUntil = max(busyUntil, scheduler.nanoseconds) + nanoseconds }
 
-    public func checkIsolated() { precondition(isCurrent, "not on the simulated loop of node \(lifetime.node)") }
-    public func isIsolatingCurrentContext() -> Bool? { isCurrent }
+    package func checkIsolated() { precondition(isCurrent, "not on the simulated loop of node \(lifetime.node)") }
+    package func isIsolatingCurrentContext() -> Bool? { isCurrent }
     private var isCurrent: Bool { scheduler.current === self }
 }
 

@@ -1,5 +1,5 @@
 /// The programs of a ``RoutineSimulation``: each holds a node, calls it, and checks what it is told.
-final class RoutineCallers<Output: Sendable>: SimulationGuest, @unchecked Sendable {
+final class RoutineCallers<Output: Sendable>: CampaignGuest, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
     typealias Node = RaftNode<CountingMachine<Output>>
 

@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 // Checks on which disks and in which zones committed entries are.
 //
@@ -34,13 +34,13 @@ extension SafetyChecker {
     /// Records a reply that has arrived at `node`.
     ///
     /// - Parameter isOnOpenLink: False if it has slipped through after its link was closed.
-    func arrived(_ reply: PeerReply, from sender: NodeID, at node: NodeID, isOnOpenLink: Bool) {
+    package func arrived(_ reply: PeerReply, from sender: NodeID, at node: NodeID, isOnOpenLink: Bool) {
         if case .vote(let vote) = reply { elections?.answered(round: vote.round, of: node, isOnOpenLink: isOnOpenLink) }
         if isOnOpenLink { answers[node]?.arrived(reply, from: sender, now: now()) }
     }
 
     /// Records what an operator asks for. A wrong name of a zone is the operator's mistake, so the member may count for it.
-    func asked(_ request: ConfigurationRequest) {
+    package func asked(_ request: ConfigurationRequest) {
         switch request {
         case .zone(let id, let zone?), .add(let id, _, _, let zone?, _): namedZones[id, default: []].insert(zone)
         case .durableZones(let count): fewestCopies = min(fewestCopies, count)
@@ -75,7 +75,7 @@ extension SafetyChecker {
     }
 
     /// Whether a node has this committed entry on its disk, or had it when it lost the disk.
-    func holds(_ node: NodeID, committed index: LogIndex) -> Bool {
+    package func holds(_ node: NodeID, committed index: LogIndex) -> Bool {
         guard index > 0, index > snapshotEnd(of: node) else { return true }
         return counted(node, at: index).prefix(at: index) == committed[Int(index.rawValue) - 1].prefix
     }

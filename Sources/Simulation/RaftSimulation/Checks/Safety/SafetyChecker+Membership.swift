@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 
 extension ClusterConfiguration {
     /// Whether these are a majority of each set of voters. Independent of the code of the nodes, which may be wrong.
@@ -7,7 +7,7 @@ extension ClusterConfiguration {
     }
 
     /// Whether this member should lead, may lead, or must not. Independent of the code of the nodes, too.
-    func wish(for id: NodeID) -> LeadershipPreference? {
+    package func wish(for id: NodeID) -> LeadershipPreference? {
         guard let member = member(id) else { return nil }
         if member.isWitness { return .never }
         let isInPreferredZone = policy.preferredZone != nil && member.zone == policy.preferredZone
@@ -78,7 +78,7 @@ extension SafetyChecker {
     }
 
     /// Records how much of the log a reply acknowledges to a leader.
-    func acknowledged(_ reply: PeerReply, by node: NodeID, to leader: NodeID) {
+    package func acknowledged(_ reply: PeerReply, by node: NodeID, to leader: NodeID) {
         let (term, index): (Term, LogIndex)
         switch reply {
         case .append(let append):
@@ -163,7 +163,7 @@ extension SafetyChecker {
     }
 
     /// Records a request that has arrived at `node`.
-    func arrived(_ request: PeerRequest, at node: NodeID) {
+    package func arrived(_ request: PeerRequest, at node: NodeID) {
         switch request {
         case .append(let append): elections?.led(by: append.leader, in: append.term, at: node, now: now())
         case .heartbeat(let heartbeat):
@@ -179,7 +179,7 @@ extension SafetyChecker {
     // MARK: Reads
 
     /// Checks that a leader was allowed to serve a read that had arrived at `time`.
-    func served(by node: NodeID, askedAt time: Int64, _ status: NodeStatus?) {
+    package func served(by node: NodeID, askedAt time: Int64, _ status: NodeStatus?) {
         let configurations = [status?.configuration, before[node]?.configuration].compactMap { $0 }
         if !configurations.isEmpty, !reads.isConfirmed(by: node, since: time, configurations) {
             fail("I16", "node \(node) served a read without an answer from a quorum after the read had arrived")

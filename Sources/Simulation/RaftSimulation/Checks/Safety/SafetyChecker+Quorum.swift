@@ -17,7 +17,7 @@ extension SafetyChecker {
     /// A witness never campaigns, and votes for nobody who lacks an entry that it knows of. If it knows more than all
     /// voters with data among these nodes, they must be a majority without it. That excuse ends when no node is missing.
     /// It covers only entries that may be committed: a witness that stores any other has already broken I35.
-    func canElect(_ given: [NodeID]) -> Bool {
+    package func canElect(_ given: [NodeID]) -> Bool {
         let ids = witnesses.isEmpty || nodes.allSatisfy(given.contains) ? given : votersForData(among: given)
         func isDecided(_ configuration: ClusterConfiguration) -> Bool { configuration.isDecided { ids.contains($0) } }
         guard let committed = committedConfiguration, isDecided(committed) else { return false }
@@ -31,7 +31,7 @@ extension SafetyChecker {
     }
 
     /// Whether these nodes can elect a leader, and also commit entries: the policy may ask for copies in several zones.
-    func canServe(_ ids: [NodeID]) -> Bool {
+    package func canServe(_ ids: [NodeID]) -> Bool {
         guard canElect(ids), let committed = committedConfiguration else { return false }
         return ([committed] + ids.flatMap(laterConfigurations)).allSatisfy { configuration in
             let wanted = configuration.policy.durableZones

@@ -82,7 +82,7 @@ extension SafetyChecker {
 
     /// The prefix hash of an entry that is part of a durable snapshot. It counts as stored even before the log is reset
     /// to the end of the snapshot, because a restart would complete that.
-    func snapshotPrefix(at index: LogIndex, on node: NodeID) -> UInt64? {
+    package func snapshotPrefix(at index: LogIndex, on node: NodeID) -> UInt64? {
         guard index > 0, index <= snapshotEnd(of: node) else { return nil }
         return committed[Int(index.rawValue) - 1].prefix
     }

@@ -1,11 +1,11 @@
 package import Raft
 
 /// A violated invariant.
-public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
+package struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
     /// The number of the invariant in docs/internals/invariants.md, such as `I9`.
-    public let invariant: String
-    public let text: String
-    public var description: String { "\(invariant): \(text)" }
+    package let invariant: String
+    package let text: String
+    package var description: String { "\(invariant): \(text)" }
 
     package init(invariant: String, text: String) {
         self.invariant = invariant
@@ -32,10 +32,13 @@ package final class SafetyChecker: @unchecked Sendable {
 
         package init(hardState: HardState = HardState()) { self.hardState = hardState }
 
-        func prefix(at index: LogIndex) -> UInt64? {
+        package func prefix(at index: LogIndex) -> UInt64? {
             let position = Int(clamping: index.rawValue) - 1
             return entries.indices.contains(position) ? entries[position].prefix : nil
         }
+
+        /// The ids of all entries on disk.
+        package var ids: [LogID] { entries.enumerated().map { LogID(term: $1.term, index: LogIndex(UInt64($0 + 1))) } }
     }
 
     /// All nodes, with the founding members first.
@@ -46,7 +49,7 @@ package final class SafetyChecker: @unchecked Sendable {
     package private(set) var hasFailed = false
     @exclusivity(unchecked) package var mirrors = NodeTable<Mirror>()
     /// I3: the prefix hash of each entry that was ever stored, by its id.
-    var known: [LogID: UInt64] = [:]
+    package var known: [LogID: UInt64] = [:]
     /// I7: all committed entries. Entries are never removed from this list.
     @exclusivity(unchecked) package var committed: [(id: LogID, prefix: UInt64)] = []
     /// The term of the node that first showed each entry as committed. No leader of a later term has committed it.
@@ -60,7 +63,7 @@ package final class SafetyChecker: @unchecked Sendable {
     /// For each leader, how far its peers have acknowledged its log in its newest term.
     @exclusivity(unchecked) var acks: [NodeID: (term: Term, through: [NodeID: LogIndex])] = [:]
     /// The nodes that store entries without their commands. Their logs are compared by the ids of the entries.
-    @exclusivity(unchecked) var witnesses: Set<NodeID> = []
+    @exclusivity(unchecked) package var witnesses: Set<NodeID> = []
     /// I3, for runs with witnesses: the term of the entry before each entry that a node with data has stored.
     var predecessors: [LogID: Term] = [:]
     /// I31, I36: what has arrived at each leader, in runs with witnesses or copies in several zones.
@@ -71,14 +74,14 @@ package final class SafetyChecker: @unchecked Sendable {
     var namedZones = NodeTable<Set<String>>()
     /// I35: the fewest zones that the policy has ever asked for, or may be about to; and who has stored each entry, in
     /// runs with a witness.
-    var fewestCopies = 1
+    package var fewestCopies = 1
     var storedOn: [LogID: [NodeID]] = [:]
     /// The longest election timeout in any configuration so far; zero if none has timers.
     private(set) var longestTimeout = Duration.zero
     /// I9: the votes that each node has sent.
     var votesSent = NodeTable<[Term: NodeID]>()
     /// I5: the command that was applied at each index, and the state after it.
-    var applied: [LogIndex: (serial: UInt64, state: UInt64)] = [:]
+    package var applied: [LogIndex: (serial: UInt64, state: UInt64)] = [:]
     var appliedOn = NodeTable<LogIndex>()
     /// The durable snapshots of each node.
     @exclusivity(unchecked) package var snapshots = NodeTable<DurableSnapshots>()
@@ -95,7 +98,7 @@ package final class SafetyChecker: @unchecked Sendable {
     /// I22: the settings with the limits to check.
     let limits: Configuration
     /// The settings of nodes that differ from `limits`.
-    @exclusivity(unchecked) var ownLimits = NodeTable<Configuration>()
+    @exclusivity(unchecked) package var ownLimits = NodeTable<Configuration>()
     /// I21: the end of a snapshot that was damaged while its node was down.
     var damagedAtStart: [NodeID: LogID] = [:]
     /// I22: how many snapshots each node has made of each entry, and how often its files were damaged.
@@ -109,15 +112,15 @@ package final class SafetyChecker: @unchecked Sendable {
     package private(set) var termHighest: Term = 0
 
     /// Checks terms, votes and leaders. Nil if the run starts with terms that no node has begun.
-    var elections: ElectionChecker?
+    package var elections: ElectionChecker?
     /// Checks which reads may be served.
     @exclusivity(unchecked) var reads = ReadChecker()
     /// Checks the content of messages. Nil if arrivals are not reported.
-    @exclusivity(unchecked) var messages: MessageChecker?
+    @exclusivity(unchecked) package var messages: MessageChecker?
     /// The true time, which no node knows.
     private(set) var now: () -> Int64 = { 0 }
 
-    let tally: MarkTally
+    package let tally: MarkTally
     /// Receives every entry that a node has made durable.
     weak var guest: (any SimulationGuest)?
 
@@ -132,12 +135,12 @@ package final class SafetyChecker: @unchecked Sendable {
         take(Violation(invariant: invariant, text: text))
     }
 
-    func watchTime(_ now: @escaping () -> Int64) { self.now = now }
+    package func watchTime(_ now: @escaping () -> Int64) { self.now = now }
 
     /// Starts to check terms, votes and leaders, too.
     ///
     /// - Parameter joining: Nodes that have no vote before their incarnation is recorded in the configuration.
-    func watchElections(joining: Set<NodeID> = []) {
+    package func watchElections(joining: Set<NodeID> = []) {
         elections = ElectionChecker(limits: limits, ownLimits: ownLimits, joining: joining)
     }
 
@@ -147,7 +150,7 @@ package final class SafetyChecker: @unchecked Sendable {
         violation = found
     }
 
-    func reached(_ mark: Mark) { tally.reached(mark) }
+    package func reached(_ mark: Mark) { tally.reached(mark) }
 
     func rotted(_ node: NodeID) {
         rotten.insert(node)
@@ -467,7 +470,7 @@ package final class SafetyChecker: @unchecked Sendable {
     // Checks what the state machines apply, and what callers are told about it.
 
     /// Returns the index at which this command was applied, or nil.
-    func appliedIndex(_ serial: UInt64) -> LogIndex? { appliedSerials[serial] }
+    package func appliedIndex(_ serial: UInt64) -> LogIndex? { appliedSerials[serial] }
 
     /// Records that the client was told that this command certainly has no effect.
     ///

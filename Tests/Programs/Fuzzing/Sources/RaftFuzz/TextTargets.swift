@@ -3,9 +3,9 @@ internal import Foundation
 internal import RaftPlatform
 internal import RaftStorage
 
+@testable internal import RaftCampaigns
 @testable internal import RaftClient
 @testable internal import RaftServer
-@testable internal import RaftSimulation
 @testable internal import RaftTransport
 
 // As a separate package, the fuzzer cannot depend on the program. It gets the parsers of the program as a module.

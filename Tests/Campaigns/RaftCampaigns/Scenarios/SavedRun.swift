@@ -8,13 +8,13 @@ internal import Raft
 ///
 /// Every setting must be present, so that nothing depends on a default. The only exceptions are settings that were
 /// added to the format later: if one is missing, the value is used that had been in effect until then.
-public struct SavedRun: Sendable {
-    public var seed: UInt64
-    public var events: Int
-    public var profile: SimulationProfile
-    public var faults: [TimedFault]
+package struct SavedRun: Sendable {
+    package var seed: UInt64
+    package var events: Int
+    package var profile: SimulationProfile
+    package var faults: [TimedFault]
 
-    public init(seed: UInt64, events: Int, profile: SimulationProfile, faults: [TimedFault]) {
+    package init(seed: UInt64, events: Int, profile: SimulationProfile, faults: [TimedFault]) {
         self.seed = seed
         self.events = events
         self.profile = profile
@@ -24,7 +24,7 @@ public struct SavedRun: Sendable {
     static let opening = "simulation of seed "
 
     /// The text that `init(name:lines:)` reads.
-    public var text: String {
+    package var text: String {
         let settings = ProfileField.all.map { "\($0.name) \($0.write(profile))" }
         return (["\(Self.opening)\(seed), \(events) events"] + settings + faults.map(\.description))
             .joined(separator: "\n") + "\n"
@@ -155,7 +155,7 @@ private struct ProfileField: Sendable {
             field("drawn from", \.name, { $0.rawValue }, { SimulationProfile.Name(rawValue: $0) }),
             number("nodes", \.nodeCount, from: 1),
             number("spare nodes", \.spareCount),
-            field("faults", \.faults, { $0.description }, { SimulationProfile.Kinds(parsing: $0) }),
+            field("faults", \.faults, { $0.description }, { FaultKinds(parsing: $0) }),
             time("time between faults", \.faultPause),
             flag("disturbed", \.isDisturbed),
             flag("quiet at the end", \.isQuietAtEnd),
@@ -261,7 +261,7 @@ private struct ProfileField: Sendable {
     ]
 }
 
-extension SimulationProfile.Kinds {
+extension FaultKinds {
     /// Reads the text written by ``description``. Returns nil for anything else.
     init?(parsing text: String) {
         self = []

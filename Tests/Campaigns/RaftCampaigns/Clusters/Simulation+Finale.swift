@@ -4,7 +4,7 @@ internal import Raft
 
 extension SimulationProfile {
     /// How a run ends.
-    public enum Finale: String, CaseIterable, Sendable {
+    package enum Finale: String, CaseIterable, Sendable {
         /// All nodes are repaired, or at least a majority.
         case healed
         /// A majority of the voters is lost permanently. An operator recovers the cluster from one of the others.
@@ -25,7 +25,7 @@ extension Simulation {
 
     /// Returns false if there is nothing to recover from, or if the recovery is refused. All nodes are down then.
     func endWithRecovery() throws(Violation) -> Bool {
-        repair()
+        cluster.repair()
         // Every node opens what the faults have left, without contact to the others, so that their data still differs.
         let ids = nodes.map(\.id)
         network.setCut(Set(ids.flatMap { a in ids.filter { $0 != a }.map { NodePair(from: a, to: $0) } }))
@@ -98,7 +98,7 @@ extension Simulation {
             next.watchElections(joining: Set(lost))
             next.messages = MessageChecker()
             // Must happen before the state is written, because that applies commands again.
-            watchSessions(of: node.id, through: plan.survivor.last.index, by: next)
+            cluster.watchSessions(of: node.id, through: plan.survivor.last.index, by: next)
             return next
         }
     }
@@ -110,7 +110,7 @@ extension Simulation {
     /// the new nodes only later, because a node with an empty disk joins whichever cluster contacts it first.
     private func goOn(from survivor: SimulatedNode, _ lost: [SimulatedNode]) throws(Violation) {
         var random = RandomSource(seed: seed ^ 0x6C6F_7374)
-        goOn(by: survivor.checker)
+        cluster.goOn(by: survivor.checker)
         var core = [survivor]
         for node in lost {
             if core.count < 5, random.next() % 4 != 0 {

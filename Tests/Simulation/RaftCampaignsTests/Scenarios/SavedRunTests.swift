@@ -2,7 +2,7 @@ import Raft
 import TestSupport
 import Testing
 
-@testable import RaftSimulation
+@testable import RaftCampaigns
 
 @Suite("Saving a simulation run as text", .heavy)
 struct SavedRunTests {

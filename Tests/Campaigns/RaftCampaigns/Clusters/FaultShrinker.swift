@@ -1,14 +1,13 @@
 internal import Raft
 
 /// Creates a simulation with the given seed, settings and faults. The last argument receives lines about events.
-@_documentation(visibility: internal)
-public typealias SimulationFactory = (
+package typealias SimulationFactory = (
     UInt64, SimulationProfile, [TimedFault], (@Sendable (String) -> Void)?
 ) throws -> Simulation
 
 extension Simulation {
     /// Creates a run with the simulation's own state machine and clients.
-    public static func again(
+    package static func again(
         seed: UInt64, profile: SimulationProfile, faults: [TimedFault], onLine: (@Sendable (String) -> Void)?
     ) throws -> Simulation {
         try Simulation(seed: seed, profile: profile, faults: faults, onLine: onLine)
@@ -21,8 +20,7 @@ extension Simulation {
 /// Each candidate is a complete run. It is accepted if it violates the same invariant. The shrinker first applies delta
 /// debugging to the list of faults (Zeller and Hildebrandt 2002), then simplifies the profile, and repeats both until
 /// nothing changes.
-@_documentation(visibility: internal)
-public struct FaultShrinker {
+package struct FaultShrinker {
     private let seed: UInt64
     private(set) var profile: SimulationProfile
     private(set) var faults: [TimedFault]
@@ -36,7 +34,7 @@ public struct FaultShrinker {
     private let make: SimulationFactory
 
     /// - Parameter make: Creates the candidates.
-    public init(
+    package init(
         seed: UInt64, profile: SimulationProfile, faults: [TimedFault], events: Int, maximumAttempts: Int = 2000,
         making make: @escaping SimulationFactory = Simulation.again
     ) {
@@ -88,7 +86,7 @@ public struct FaultShrinker {
     ///
     /// - Parameter report: Receives a line about the progress from time to time.
     /// - Throws: If the run does not fail when its recorded faults are repeated. Then it cannot be reduced.
-    public mutating func run(report: (String) -> Void) throws -> String {
+    package mutating func run(report: (String) -> Void) throws -> String {
         guard reduce(report: report) else {
             throw RaftError(
                 .invariantViolated,

@@ -3,13 +3,10 @@ package import Raft
 // Runs whose nodes are in several zones.
 
 extension Simulation {
-    /// The longest election timeout that any node may have had: in its settings, or derived by a leader.
-    var timeout: Duration { max(longestTimeout, checker.longestTimeout) }
-
     /// The longest election timeout of any node at the moment.
     var presentTimeout: Duration {
-        guard profile.layout.zoneCount > 0 else { return longestTimeout }
-        return nodes.reduce(longestTimeout) { max($0, $1.timing.electionTimeout.upperBound) }
+        guard profile.layout.zoneCount > 0 else { return cluster.longestTimeout }
+        return nodes.reduce(cluster.longestTimeout) { max($0, $1.timing.electionTimeout.upperBound) }
     }
 
     /// Makes one request after another to change what the configuration says about places, until the faults end.

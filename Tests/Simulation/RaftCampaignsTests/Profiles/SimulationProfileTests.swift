@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 @testable import Raft
-@testable import RaftSimulation
+@testable import RaftCampaigns
 
 @Suite("Profiles of simulation runs", .heavy)
 struct SimulationProfileTests {
@@ -13,6 +13,7 @@ struct SimulationProfileTests {
             for name in [SimulationProfile.Name.swarm, .churn, .long] {
                 let profile = SimulationProfile(seed: seed, name: name)
                 let usual = profile.configuration
+                let longestTimeout = try profile.clusterProfile().longestTimeout
                 differentCount += profile.variation == 0 ? 0 : 1
                 for id in 1...UInt64(profile.nodeCount + profile.spareCount) {
                     let own = profile.settings(of: NodeID(id))
@@ -21,7 +22,7 @@ struct SimulationProfileTests {
                     #expect(own.heartbeatInterval <= usual.heartbeatInterval)
                     #expect(own.maximumClockDrift >= usual.maximumClockDrift)
                     if let window = profile.leaseWindow { #expect(own.unfitness(ofLeaseWindow: window) == nil) }
-                    #expect(profile.longestTimeout >= own.electionTimeout.upperBound)
+                    #expect(longestTimeout >= own.electionTimeout.upperBound)
                 }
             }
         }

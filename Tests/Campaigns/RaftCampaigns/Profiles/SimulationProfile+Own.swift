@@ -63,10 +63,26 @@ extension SimulationProfile {
         return own
     }
 
-    /// The longest election timeout in the settings of any node.
-    var longestTimeout: Duration {
-        (1...UInt64(nodeCount + spareCount)).map { settings(of: NodeID($0)).electionTimeout.upperBound }.max()
-            ?? configuration.electionTimeout.upperBound
+    /// The part of this profile that the nodes, their network and their faults depend on.
+    func clusterProfile() throws -> ClusterProfile {
+        var cluster = ClusterProfile(nodeCount: nodeCount, configuration: configuration)
+        cluster.spareCount = spareCount
+        for id in cluster.ids {
+            cluster.ownSettings[id] = settings(of: id)
+            if slowMachines >> Int(id.rawValue - 1) & 1 == 1 { cluster.applyLatencies[id] = applyLatency }
+        }
+        cluster.members = try members(Array(cluster.ids.prefix(nodeCount)))
+        cluster.network = network
+        cluster.layout = layout
+        cluster.segmentBytes = segmentBytes
+        cluster.preparesSegments = preparesSegments
+        cluster.makesSnapshots = makesSnapshots
+        cluster.diskLatency = diskLatency
+        cluster.faults = faults
+        cluster.faultPause = faultPause
+        cluster.hastensAllClocks = name == .keyvalue
+        cluster.isDisturbed = isDisturbed
+        return cluster
     }
 
     /// Draws from a separate random source, so that runs in which all nodes have the same settings do not change.

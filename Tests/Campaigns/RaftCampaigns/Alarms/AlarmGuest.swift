@@ -2,8 +2,10 @@ internal import Raft
 internal import RaftApplication
 
 /// Runs ``Alarms`` on the simulated nodes, whose wall clocks differ and step, with effects that fail and take long.
-final class AlarmGuest: SimulationGuest, @unchecked Sendable {
+final class AlarmGuest: CampaignGuest, @unchecked Sendable {
     // @unchecked: used only by the thread that runs the scheduler.
+    /// The true time when a run begins: 2030-01-01 UTC.
+    private let epoch = LeaderTime(sinceEpoch: .seconds(1_893_456_000))
     private var world: SimulationWorld?
     private var random = RandomSource(seed: 0)
     private var model = AlarmModel()
@@ -33,7 +35,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     }
 
     private func wallClock(of node: NodeID, at time: Instant) -> LeaderTime {
-        SimulatedMember<Alarms>.epoch + time + skews[node, default: .zero]
+        epoch + time + skews[node, default: .zero]
             + .seconds(isClockWrong && node == wrongNode ? 365 * 86_400 : 0)
     }
 
@@ -47,7 +49,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
     }
 
     private func slowestClock(at time: Instant) -> LeaderTime {
-        SimulatedMember<Alarms>.epoch + time + (skews.values.min() ?? .zero)
+        epoch + time + (skews.values.min() ?? .zero)
     }
 
     private func watch(_ clock: any CommandClock, _ parts: NodeParts) -> any CommandClock {
@@ -73,7 +75,7 @@ final class AlarmGuest: SimulationGuest, @unchecked Sendable {
         var alarms = Alarms()
         alarms.report = { [unowned self] number, event in
             fail(model.check(event, number: number, on: id) { earliestTime(of: $0, in: event.entry.term) })
-            if !mayJump, event.time > SimulatedMember<Alarms>.epoch + .seconds(300 * 86_400) {
+            if !mayJump, event.time > epoch + .seconds(300 * 86_400) {
                 fail(
                     Violation(
                         invariant: "A2", text: "one clock has moved the time to \(event.time) at entry \(event.entry)"))

@@ -1,5 +1,5 @@
 import Raft
-import RaftSimulation
+import RaftCampaigns
 import TestSupport
 import Testing
 

@@ -510,22 +510,22 @@ package final class Workload: @unchecked Sendable {
 }
 
 /// The behaviour of the clients in a run.
-public struct WorkloadProfile: Sendable {
-    public var clientCount = 4
+package struct WorkloadProfile: Sendable {
+    package var clientCount = 4
     /// The number of additional clients with sessions, which repeat a call until they know its result.
-    public var sessionClientCount = 0
+    package var sessionClientCount = 0
     /// Whether those clients propose their commands in batches.
     var sendsBatches = false
     /// The timeout of silent sessions, in nanoseconds. Clients then sometimes make pauses of about this length. 0 if
     /// there are no such pauses.
-    public var silence: Int64 = 0
+    package var silence: Int64 = 0
     /// The time between an answer and the next call of a client, in nanoseconds.
-    public var pause: ClosedRange<Int64> = 1_000_000...40_000_000
+    package var pause: ClosedRange<Int64> = 1_000_000...40_000_000
     /// The time that a client waits for an answer, in nanoseconds.
-    public var patience: Int64 = 3_000_000_000
-    public var keyCount = 6
+    package var patience: Int64 = 3_000_000_000
+    package var keyCount = 6
     /// The maximum number of bytes that are added to a command.
-    public var padding = 0
+    package var padding = 0
 }
 
 /// Returns true from the first call of `claim()`, and false from all later ones.

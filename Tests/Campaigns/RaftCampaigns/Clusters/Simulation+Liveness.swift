@@ -91,7 +91,7 @@ extension Simulation {
     }
 
     /// Waits until the guest reports nothing missing.
-    private func come(of guest: any SimulationGuest, on core: [SimulatedNode]) throws(Violation) {
+    private func come(of guest: any CampaignGuest, on core: [SimulatedNode]) throws(Violation) {
         let deadline = scheduler.now + timeout * 50 + .seconds(30)
         let ids = core.map(\.id)
         while let missing = guest.remaining(on: ids) {
@@ -100,26 +100,11 @@ extension Simulation {
         }
     }
 
-    /// Ends all problems of the network and the nodes.
-    func repair() {
-        network.profile.lossPerMille = 0
-        network.profile.duplicatePerMille = 0
-        network.profile.strayPerMille = 0
-        network.profile.delay = 50_000...1_000_000
-        network.layout.repair()
-        network.unclog()
-        network.setCut([])
-        for node in nodes {
-            node.heal()
-            node.update()
-        }
-    }
-
     /// Repairs the nodes with intact data, or only a majority of them (L13).
     ///
     /// Returns the repaired nodes, or none if the intact nodes cannot elect a leader.
     private func heal() throws(Violation) -> [SimulatedNode] {
-        repair()
+        cluster.repair()
         var core = nodes.filter { !$0.isRotten }
         for node in nodes.filter(\.isRotten) { node.crash(losingPower: false) }
         if checker.committedConfiguration == nil {

@@ -1,4 +1,4 @@
-package import Raft
+internal import Raft
 
 /// A setting that a scenario may give to single nodes, and change when it starts them again.
 enum StartOption {
@@ -22,13 +22,5 @@ extension Configuration {
             }
         }
         return changed
-    }
-}
-
-extension NodeEnvironment {
-    /// Makes the node act as the release that reads up to this version. A leader of 0.8.0 does not establish the lowest one.
-    package mutating func play(_ version: ClusterVersion) {
-        supportedVersion = version
-        lowestVersions.cluster = version > .lowest ? .lowest : .first
     }
 }

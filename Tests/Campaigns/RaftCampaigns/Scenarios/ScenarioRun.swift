@@ -522,13 +522,6 @@ final class ScenarioRun: @unchecked Sendable {
     }
 }
 
-extension SafetyChecker.Mirror {
-    /// The ids of all entries on disk.
-    var ids: [LogID] {
-        entries.enumerated().map { LogID(term: $1.term, index: LogIndex(UInt64($0 + 1))) }
-    }
-}
-
 extension PeerReply {
     /// Whether this is the reply to `request`.
     fileprivate func answers(_ request: PeerRequest) -> Bool {

@@ -1,60 +1,11 @@
-public import Raft
+package import Raft
 
 /// The settings of one run, drawn from its seed.
 ///
 /// Every run has a different set of faults, and some have none (Groce et al., "Swarm Testing", ISSTA 2012).
-public struct SimulationProfile: Sendable {
-    /// The kinds of fault that a run may have.
-    public struct Kinds: OptionSet, Hashable, Sendable, CustomStringConvertible {
-        public let rawValue: Int
-        public init(rawValue: Int) { self.rawValue = rawValue }
-        public static let crashes = Kinds(rawValue: 1)
-        public static let powerFailures = Kinds(rawValue: 2)
-        public static let partitions = Kinds(rawValue: 4)
-        public static let clogs = Kinds(rawValue: 8)
-        public static let transfers = Kinds(rawValue: 16)
-        public static let pauses = Kinds(rawValue: 32)
-        /// Writes and syncs that fail, and full disks.
-        public static let diskErrors = Kinds(rawValue: 64)
-        /// Disks that are slow, or do not respond for a while.
-        public static let slowDisks = Kinds(rawValue: 128)
-        /// Flipped bits, on so few nodes that every committed entry keeps an intact copy.
-        public static let rot = Kinds(rawValue: 256)
-        public static let drift = Kinds(rawValue: 512)
-        /// Flipped bits on any number of nodes. The nodes may stop, but must never return wrong data. Liveness is
-        /// checked only if enough nodes are left intact.
-        public static let rotEverywhere = Kinds(rawValue: 1024)
-        /// Members that restart with an empty disk, on as few nodes as for ``rot``.
-        public static let lostDisks = Kinds(rawValue: 2048)
-        /// State machines that throw errors.
-        public static let machineFailures = Kinds(rawValue: 4096)
-        /// Members that are added and removed.
-        public static let churn = Kinds(rawValue: 8192)
-        /// Snapshots that are built and sent at any moment. Not a fault, but rarely so frequent in practice.
-        public static let snapshots = Kinds(rawValue: 16384)
-        /// Several faults within moments, of any kind that a cluster must survive. See `FaultSequences`.
-        public static let strokes = Kinds(rawValue: 32768)
-        /// Whole zones that are cut off, lose power or become slow, and connections between two zones that break in one
-        /// direction. Only in runs with zones.
-        public static let zones = Kinds(rawValue: 65536)
-
-        private static let names: [(Kinds, String)] = [
-            (.crashes, "crashes"), (.powerFailures, "power failures"), (.partitions, "partitions"), (.clogs, "clogs"),
-            (.transfers, "transfers"), (.pauses, "pauses"), (.diskErrors, "disk errors"), (.slowDisks, "slow disks"),
-            (.rot, "rot"), (.drift, "drift"), (.rotEverywhere, "rot everywhere"),
-            (.lostDisks, "lost disks"), (.machineFailures, "machine failures"), (.churn, "members that come and go"),
-            (.snapshots, "snapshots"), (.strokes, "strokes"), (.zones, "zones"),
-        ]
-        /// Returns the kind with this name in ``description``.
-        static func named(_ name: Substring) -> Kinds? { names.first { $0.1 == name }?.0 }
-        public var description: String {
-            let list = Self.names.filter { contains($0.0) }.map(\.1).joined(separator: ", ")
-            return list.isEmpty ? "none" : list
-        }
-    }
-
+package struct SimulationProfile: Sendable {
     /// A profile that can be chosen on the command line. It limits the kinds of fault that are drawn.
-    public enum Name: String, CaseIterable, Sendable {
+    package enum Name: String, CaseIterable, Sendable {
         /// All kinds of fault.
         case swarm
         /// No faults.
@@ -75,7 +26,7 @@ public struct SimulationProfile: Sendable {
         /// `machineFailures`. `KeyValueSimulation` creates these runs.
         case keyvalue
 
-        var kinds: Kinds {
+        var kinds: FaultKinds {
             switch self {
             case .swarm, .long:
                 [
@@ -102,58 +53,58 @@ public struct SimulationProfile: Sendable {
     }
 
     /// The kind of run.
-    public var name: Name
+    package var name: Name
     /// The initial number of members.
-    public var nodeCount: Int
+    package var nodeCount: Int
     /// The number of spare nodes, which belong to no cluster at first.
-    public var spareCount = 0
-    public var faults: Kinds
+    package var spareCount = 0
+    package var faults: FaultKinds
     /// The initial leadership preference of each member, in order of id. Members without one are `ordinary`.
-    public var preferences: [LeadershipPreference] = []
-    public var network = NetworkProfile()
-    public var workload = WorkloadProfile()
-    public var configuration: Configuration
+    package var preferences: [LeadershipPreference] = []
+    package var network = NetworkProfile()
+    package var workload = WorkloadProfile()
+    package var configuration: Configuration
     /// Where the nodes are, and which one is a witness.
     package var layout = ClusterLayout()
     /// The nodes that play an older release until the repair: one bit per node, in order of id.
     var olderNodes = 0
     package var slowdown = Slowdown.nothing
     /// If not 0, each node has its own settings, drawn from this seed.
-    public var variation: UInt64 = 0
+    package var variation: UInt64 = 0
     /// How the run ends.
-    public var finale = Finale.healed
-    public var segmentBytes = 16 << 10
+    package var finale = Finale.healed
+    package var segmentBytes = 16 << 10
     /// Whether segments are created before they are needed.
-    public var preparesSegments = false
+    package var preparesSegments = false
     /// Whether nodes make snapshots and purge their logs. The configuration says when.
-    public var makesSnapshots = false
+    package var makesSnapshots = false
     /// The initial value of `ClusterConfiguration.leaseWindow`.
-    public var leaseWindow: Duration?
+    package var leaseWindow: Duration?
     /// The time of one disk write, in nanoseconds.
-    public var diskLatency: ClosedRange<Int64> = 50_000...2_000_000
+    package var diskLatency: ClosedRange<Int64> = 50_000...2_000_000
     /// The time that a slow state machine takes to apply one run of entries, in nanoseconds.
-    public var applyLatency: ClosedRange<Int64> = 1_000...100_000
+    package var applyLatency: ClosedRange<Int64> = 1_000...100_000
     /// The nodes whose state machines are slow: one bit per node, in order of id.
-    public var slowMachines = 0
+    package var slowMachines = 0
     /// The maximum time between two faults, in nanoseconds.
-    public var faultPause: Int64 = 1_000_000_000
+    package var faultPause: Int64 = 1_000_000_000
     /// Whether the disturbance points in the production code are active.
-    public var isDisturbed = false
+    package var isDisturbed = false
     /// Whether writes stop some virtual seconds before the repair, and resume only when the logs agree. This reveals
     /// faults that a new write would repair (L9).
-    public var isQuietAtEnd = false
+    package var isQuietAtEnd = false
     /// Whether only a random quorum is repaired. The other nodes stay down or cut off.
-    public var healsCoreOnly = false
+    package var healsCoreOnly = false
     /// Whether the observation periods of L1, L5 and L6 have their full length.
-    public var hasLongWindows = false
+    package var hasLongWindows = false
     /// Whether a healthy follower is cut off once more at the end, and must return without disturbing the leader (L8).
-    public var hasReturn = false
+    package var hasReturn = false
 
     /// Whether the nodes run an application with timers and effects. Only with the faults of ``Name/keyvalue``.
     package var runsApplication = false
 
     /// `nodeCount` is 1 to 7. If nil, it is drawn from the seed.
-    public init(seed: UInt64, nodeCount given: Int? = nil, name: Name = .swarm) {
+    package init(seed: UInt64, nodeCount given: Int? = nil, name: Name = .swarm) {
         var random = RandomSource(seed: seed)
         func chance(_ percent: UInt64) -> Bool { random.next() % 100 < percent }
         func pick<Value>(_ values: [Value]) -> Value { random.pick(values) }
@@ -200,8 +151,8 @@ public struct SimulationProfile: Sendable {
         diskLatency = pick([50_000...200_000, 50_000...2_000_000, 1_000_000...30_000_000, 100_000...400_000_000])
         if isCalm { diskLatency = 50_000...2_000_000 }
 
-        var kinds: Kinds = []
-        func draw(_ kind: Kinds, _ percent: UInt64) { if chance(percent) { kinds.insert(kind) } }
+        var kinds: FaultKinds = []
+        func draw(_ kind: FaultKinds, _ percent: UInt64) { if chance(percent) { kinds.insert(kind) } }
         draw(.crashes, 60)
         draw(.powerFailures, kinds.contains(.crashes) ? 60 : 0)
         draw(.partitions, 60)
@@ -327,10 +278,6 @@ public struct SimulationProfile: Sendable {
         slowMachines = Int(random.next() % 1024)
     }
 
-    func applyLatency(of node: NodeID) -> ClosedRange<Int64> {
-        slowMachines >> Int(node.rawValue - 1) & 1 == 1 ? applyLatency : 1_000...100_000
-    }
-
     /// Draws from a separate random source, so that runs without preferences do not change.
     private mutating func drawPreferences(_ source: RandomSource) {
         var random = source
@@ -367,7 +314,7 @@ public struct SimulationProfile: Sendable {
 }
 
 extension SimulationProfile: CustomStringConvertible {
-    public var description: String {
+    package var description: String {
         """
         \(nodeCount) nodes\(spareCount > 0 ? " and \(spareCount) spare" : ""); faults: \(faults)\(isDisturbed ? "; disturbed" : "")\(preferences.isEmpty ? "" : "; \((0..<nodeCount).map { "\($0 + 1) \(preference(ofNodeAt: $0))" }.joined(separator: ", "))")
         network: \(network)\(layout == ClusterLayout() ? "" : "; \(layout)")

@@ -2,7 +2,7 @@ import Raft
 import TestSupport
 import Testing
 
-@testable import RaftSimulation
+@testable import RaftCampaigns
 
 /// Tests/Programs/LongRuns runs random seeds, optimized.
 @Suite("Simulating a cluster in one thread from one seed", .heavy)

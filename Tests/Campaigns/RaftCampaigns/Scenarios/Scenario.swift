@@ -5,20 +5,20 @@ internal import Raft
 ///
 /// Tests/Data/Scenarios/README.md describes the language. All invariants are checked after every event, whatever the
 /// text expects. The same text always runs the same way.
-public struct Scenario: Sendable {
+package struct Scenario: Sendable {
     /// The file name.
-    public let name: String
+    package let name: String
     /// The first line, which says what the scenario shows.
-    public let title: String
+    package let title: String
     /// The second line, which says where the scenario comes from.
-    public let source: String
+    package let source: String
     private let settings: ScenarioSettings
     private let lines: [ScenarioLine]
     /// A saved run of the simulation, if the text is one instead of a list of statements.
     private let saved: SavedRun?
 
     /// - Throws: If a line cannot be read.
-    public init(name: String, text: String) throws(ScenarioFailure) {
+    package init(name: String, text: String) throws(ScenarioFailure) {
         self.name = name
         let raw = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         func comment(_ at: Int) -> String {
@@ -70,7 +70,7 @@ public struct Scenario: Sendable {
     }
 
     /// Whether the scenario ends by repairing all faults and checking that the cluster recovers.
-    public var endsInLivenessCheck: Bool {
+    package var endsInLivenessCheck: Bool {
         // Every saved run does.
         if case .finally = lines.last?.statement { true } else { saved != nil }
     }
@@ -81,7 +81,7 @@ public struct Scenario: Sendable {
     ///   - seed: Replaces the seed in the text. It determines timeouts, delays, and what a crash loses.
     ///   - make: Creates the simulation for a saved run. The default cannot create runs of the key-value service.
     /// - Throws: The first line that failed, or the first violated invariant with the line that was running.
-    public func run(
+    package func run(
         seed: UInt64? = nil, making make: SimulationFactory = Simulation.again
     ) throws(ScenarioFailure) -> ScenarioReport {
         if let saved { return try run(saved, seed: seed, make) }
@@ -117,22 +117,22 @@ public struct Scenario: Sendable {
 }
 
 /// The size of a scenario that passed.
-public struct ScenarioReport: Sendable, Hashable {
-    public var events: Int
-    public var virtualTime: Duration
+package struct ScenarioReport: Sendable, Hashable {
+    package var events: Int
+    package var virtualTime: Duration
 }
 
 /// The line at which a scenario failed.
-public struct ScenarioFailure: Error, Sendable, CustomStringConvertible {
-    public let name: String
-    public let line: Int
+package struct ScenarioFailure: Error, Sendable, CustomStringConvertible {
+    package let name: String
+    package let line: Int
     /// The text of the line.
-    public let text: String
-    public let reason: String
+    package let text: String
+    package let reason: String
     /// One line about each node.
-    public let nodes: [String]
+    package let nodes: [String]
 
-    public var description: String {
+    package var description: String {
         ["\(name):\(line): \(text)", "    \(reason)"].joined(separator: "\n")
             + nodes.map { "\n    \($0)" }.joined()
     }

@@ -2,7 +2,7 @@ import Raft
 import TestSupport
 import Testing
 
-@testable import RaftSimulation
+@testable import RaftCampaigns
 
 @Suite("Shrinking a failing run", .heavy)
 struct ShrinkerTests {

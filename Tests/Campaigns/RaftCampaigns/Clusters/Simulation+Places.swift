@@ -80,7 +80,7 @@ extension Simulation {
             (isNetwork ? usual : max(usual, leader.settings.electionTimeout.lowerBound.nanoseconds))
             * Int64(5 + random.next() % 25) / 10
         say("\(isNetwork ? "round trips" : "syncs") take \(Fault.text(time)) from now on")
-        majority.isFit = false
+        cluster.majority.isFit = false
         let healthy = network.profile
         if isNetwork {
             network.profile.isOrdered = true

@@ -1,2 +1,0 @@
-// Histories are a small module of their own, which the server's command line links without the simulator.
-@_exported public import RaftHistory
