@@ -93,7 +93,7 @@ struct ActorHTTPServiceTests {
         let cases: [(request: String, status: Int, part: String)] = [
             ("GET /actors HTTP/1.1\r\n\r\n", 200, #"[{"kind":"shelf","messages":["both","put"],"queries":["both"]}]"#),
             (post("shelf/a%2Fb+%00%c3%A9/put"), 200, #"put to shelf "a/b+\0é""#),
-            (post("shelf/../put", "{}", ["content-type: ReplicatedApplication/JSON; charset=utf-8"]), 200, #""..""#),
+            (post("shelf/../put", "{}", ["content-type: Application/JSON; charset=utf-8"]), 200, #""..""#),
             (post("shelf/%2E/put"), 200, #"shelf ".""#),
             (post("shelf/%252F%3F/put"), 200, #"shelf "%2F?""#),
             (post("shelf/a/both"), 200, "message both"),

@@ -40,6 +40,7 @@ public struct ServerConfiguration: Sendable {
     fileprivate var process = ProcessOptions()
     fileprivate var keyValue = KeyValueSettings()
 
+    /// The highest value of `maximumTransactionCount`.
     public static let largestMaximumTransactionCount = KeyValueTransaction.maximumCount
 
     /// A snapshot is created after this many bytes of log, or as many as the state has if that is more. After a power
@@ -49,10 +50,12 @@ public struct ServerConfiguration: Sendable {
     /// The maximum size of one command, whatever `maximumValueBytes` is: it must fit into a message between nodes. A
     /// compare-and-swap with two values of the default maximum size fits, with its key.
     public static let maximumCommandBytes = 15 << 18
+    /// The highest value of `maximumValueBytes`.
     public static let largestMaximumValueBytes = KeyValueSettings.largestValueBytes
     /// The maximum total size of the two values of a compare-and-swap. The rest is for the key and the encoding.
     static let maximumPairBytes = maximumCommandBytes - 1024
 
+    /// Creates the settings of a server from those that have no default.
     public init(
         id: NodeID, cluster: String, listen: String, data: String, certificate: String, key: String, ca: String
     ) {

@@ -1,1 +1,0 @@
-../../../../../Sources/Tools/RaftAdminTool/Installed/FileOwner.swift
