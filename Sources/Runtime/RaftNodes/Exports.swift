@@ -22,7 +22,6 @@
 @_exported public import func RaftRouting.withAdminClient
 @_exported public import struct RaftTransport.IdentityFile
 @_exported public import struct RaftTransport.PeerListener
-@_exported public import struct RaftTransport.Principal
 @_exported public import enum RaftTransport.RevocationPolicy
 @_exported public import struct RaftTransport.TLSFiles
 @_exported public import struct RaftTransport.TransportLimits

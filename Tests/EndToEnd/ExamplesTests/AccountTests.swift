@@ -9,7 +9,7 @@ import Testing
     #expect(try cluster.send(Account.Transfer(amount: 3, receiver: "bob"), to: "ann") == .sent(balance: 7))
     try cluster.crash(cluster.leader())
     try cluster.deliverMessages()
-    #expect(try cluster.read(Account.Balance(), of: "bob") == 3)
+    #expect(try cluster.query(Account.Balance(), of: "bob") == 3)
 }
 
 @Test func aRefusalMovesNoMoney() throws {
@@ -22,5 +22,5 @@ import Testing
     #expect(
         try cluster.send(Account.Transfer(amount: 11, receiver: "bob"), to: "ann") == .insufficientFunds(balance: 10))
     #expect(throws: (any Error).self) { try cluster.send(Account.Credit(amount: 1), to: "ann", as: teller) }
-    #expect(try cluster.read(Account.Balance(), of: "ann") == 10)
+    #expect(try cluster.query(Account.Balance(), of: "ann") == 10)
 }

@@ -16,11 +16,11 @@ struct ApplicationValueTests {
     @Test("An apply may return nothing, and keep the ids of its effects")
     func nothing() throws {
         let cluster = try TestCluster { Mailer() }
-        for _ in 0..<12 { try cluster.propose(.init()) }
+        for _ in 0..<12 { try cluster.write(.init()) }
         try cluster.advance(by: .seconds(1))
         try cluster.restart(2)
         try cluster.advance(by: .seconds(3))
-        #expect(try cluster.read(on: 2) { $0.sent } == cluster.effects.map(\.id) && cluster.effects.count == 12)
+        #expect(try cluster.query(on: 2) { $0.sent } == cluster.effects.map(\.id) && cluster.effects.count == 12)
     }
 
     @Test("Codable outputs are read as they were written, and other bytes are refused")

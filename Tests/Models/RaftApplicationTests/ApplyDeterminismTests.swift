@@ -48,20 +48,20 @@ struct ApplyDeterminismTests {
         ])
     fileprivate func names(command: Shop.Command, field: String) throws {
         let cluster = try TestCluster { Shop() }
-        try cluster.propose(.fill(30))
+        try cluster.write(.fill(30))
         let message = failure {
-            try cluster.propose(command)
-            _ = try cluster.read { $0.queue }
+            try cluster.write(command)
+            _ = try cluster.query { $0.queue }
         }
         #expect(message.contains("(\(command)): \(field)"), "\(message)")
     }
 
     @Test("Different initial states fail, unless the comparison is off")
     func initial() throws {
-        let message = failure { try TestCluster { Shop(ids: [UUID()]) }.propose(.nothing) }
+        let message = failure { try TestCluster { Shop(ids: [UUID()]) }.write(.nothing) }
         #expect(message.contains("before the first command: state.ids[0]"))
         let cluster = try TestCluster(configure: { $0.comparesCodableStates = false }, machine: { Shop(ids: [UUID()]) })
-        #expect(try cluster.propose(.uuid) == ["done"])
+        #expect(try cluster.write(.uuid) == ["done"])
     }
 
     @Test("An object with two references, which a snapshot makes two objects, is named")
@@ -75,12 +75,12 @@ struct ApplyDeterminismTests {
             func apply(_ command: Shop.Command, at id: LogID) { accounts[0].total += 1 }
         }
         let cluster = try TestCluster { Bank() }
-        for _ in 0..<15 { try cluster.propose(.nothing) }
+        for _ in 0..<15 { try cluster.write(.nothing) }
         try cluster.advance(by: .seconds(1))
         let message = failure {
             try cluster.restart(2)
             try cluster.advance(by: .seconds(5))
-            try cluster.propose(.nothing)
+            try cluster.write(.nothing)
             try cluster.advance(by: .seconds(1))
         }
         #expect(message.contains("state.accounts[1].total is "), "\(message)")
@@ -94,10 +94,10 @@ struct ApplyDeterminismTests {
             Shop(queue: Array(repeating: "", count: 5000))
         }
         cluster.comparesEveryEntry = comparesEveryEntry
-        for _ in 0..<22 { try cluster.propose(.nothing) }
+        for _ in 0..<22 { try cluster.write(.nothing) }
         let message = failure {
-            try cluster.propose(.uuid)
-            for _ in 0..<60 { try cluster.propose(.nothing) }
+            try cluster.write(.uuid)
+            for _ in 0..<60 { try cluster.write(.nothing) }
         }
         #expect(message.contains("state.ids[0]"))
         #expect(message.contains(comparesEveryEntry ? "(uuid)" : "set comparesEveryEntry"), "\(message)")
@@ -106,11 +106,11 @@ struct ApplyDeterminismTests {
     @Test("context.random is the same on all members and after faults, and new for each call")
     func random() throws {
         let cluster = try TestCluster { Shop() }
-        try cluster.propose(.fill(10))
+        try cluster.write(.fill(10))
         let done = try cluster.runWithFaults(for: .seconds(6)) { _ in .random }
         try cluster.restart(1)
         try cluster.advance(by: .seconds(3))
-        let ids = try cluster.readEverywhere { $0.ids }
+        let ids = try cluster.queryEverywhere { $0.ids }
         #expect(done.first?.output == ["done"] && ids[0].count > 2 * done.count)
         #expect(Set(ids).count == 1 && Set(ids[0]).count == ids[0].count)
         #expect(ids[0].allSatisfy { $0.uuid.6 >> 4 == 4 && $0.uuid.8 >> 6 == 2 })

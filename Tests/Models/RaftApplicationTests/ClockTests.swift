@@ -42,26 +42,26 @@ struct ClockTests {
     @Test("The first command after a long stop has the right time")
     func longStop() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.cancel(""))
+        try cluster.write(.cancel(""))
         for node in [1, 2, 3] as [NodeID] { try cluster.crash(node) }
         try cluster.skipTime(by: .seconds(86_400))
         let restartedAt = cluster.now
         cluster.heal()
-        try cluster.propose(.cancel(""))
-        #expect(try cluster.read { $0.times[1] } >= restartedAt)
+        try cluster.write(.cancel(""))
+        #expect(try cluster.query { $0.times[1] } >= restartedAt)
     }
 
     @Test("While the time is ahead of the clocks, a timer fires although no leader lasts as long as its delay")
     func changingLeaders() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.cancel(""))
+        try cluster.write(.cancel(""))
         try cluster.skipTime(by: .seconds(-86_400))
-        try cluster.propose(.set("a", after: .seconds(6)))
+        try cluster.write(.set("a", after: .seconds(6)))
         for _ in 1...5 {
             try cluster.restart(cluster.leader())
             _ = try cluster.leader()
             try cluster.advance(by: .seconds(2))
         }
-        #expect(try cluster.read { $0.fired } == ["a"])
+        #expect(try cluster.query { $0.fired } == ["a"])
     }
 }

@@ -237,7 +237,7 @@ struct EffectRecordTests {
     @Test("The effects of a call may be larger than any command")
     func large() throws {
         let cluster = try TestCluster(configure: { $0.maximumCommandBytes = 1024 }, machine: { Reminders() })
-        try cluster.propose(.setMany(200))
+        try cluster.write(.setMany(200))
         try cluster.advance(by: .seconds(5))
         #expect(cluster.effects.map(\.effect) == (0..<200).map { "\($0)" })
     }
@@ -260,7 +260,7 @@ struct EffectRecordTests {
             attempts[id, default: []].insert(effect)
             if isFailing { throw Unexpected("no answer") }
         }
-        try cluster.propose(Order())
+        try cluster.write(Order())
         try cluster.advance(by: .seconds(1))
         try lead(2)
         isFailing = false

@@ -9,12 +9,12 @@ struct EffectTests {
     @Test("An effect runs once without faults, and then leaves the state")
     func once() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.set("a", after: .zero))
+        try cluster.write(.set("a", after: .zero))
         try cluster.advance(by: .seconds(1))
         try cluster.restart(cluster.leader())
         try cluster.advance(by: .seconds(5))
         #expect(cluster.effects.map(\.effect) == ["a"])
-        #expect(try cluster.propose(.cancel("")) == 0)
+        #expect(try cluster.write(.cancel("")) == 0)
     }
 
     @Test("In a drill an effect waits, unless the drill is told to run it", arguments: [false, true])
@@ -24,16 +24,16 @@ struct EffectTests {
             $0.performsEffectsInDrill = isTold
         }
         let cluster = try TestCluster(configure: configure) { Reminders() }
-        try cluster.propose(.set("a", after: .zero))
+        try cluster.write(.set("a", after: .zero))
         try cluster.advance(by: .seconds(5))
         #expect(cluster.effects.count == (isTold ? 1 : 0))
-        #expect(try cluster.propose(.cancel("")) == (isTold ? 0 : 1))
+        #expect(try cluster.write(.cancel("")) == (isTold ? 0 : 1))
     }
 
     @Test("The next leader repeats an effect whose end is not in the log, with the same id")
     func failover() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.set("a", after: .zero))
+        try cluster.write(.set("a", after: .zero))
         while cluster.effects.isEmpty { try cluster.advance(by: .milliseconds(1)) }
         try cluster.crash(cluster.leader())
         try cluster.advance(by: .seconds(5))
@@ -50,11 +50,11 @@ struct EffectTests {
                 throw Unexpected("no route")
             }
         }
-        try cluster.propose(.set("bad", after: .zero))
-        try cluster.propose(.setMany(40))
+        try cluster.write(.set("bad", after: .zero))
+        try cluster.write(.setMany(40))
         try cluster.advance(by: .seconds(20))
         #expect(cluster.effects.count == 40 && attemptCount == 8)
-        for _ in 1...40 { #expect(try cluster.propose(.cancel("")) == 1) }
+        for _ in 1...40 { #expect(try cluster.write(.cancel("")) == 1) }
         cluster.onEffect { _, _ in }
         for node in 1...3 as ClosedRange<UInt64> { try cluster.restart(NodeID(node)) }
         try cluster.advance(by: .seconds(5))
@@ -75,11 +75,11 @@ struct EffectTests {
     @Test("A leader that is cut off runs no effect that it could not commit")
     func isolated() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.set("a", after: .seconds(1)))
+        try cluster.write(.set("a", after: .seconds(1)))
         for node in 1...3 as ClosedRange<UInt64> { try cluster.isolate(NodeID(node)) }
         try cluster.advance(by: .seconds(10))
         #expect(cluster.effects.isEmpty)
-        #expect(throws: RaftError.self) { try cluster.propose(.cancel("a")) }
+        #expect(throws: RaftError.self) { try cluster.write(.cancel("a")) }
         cluster.heal()
         try cluster.advance(by: .seconds(10))
         #expect(cluster.effects.map(\.effect) == ["a"])
@@ -95,7 +95,7 @@ struct EffectTests {
             let done = Set(cluster.effects.map(\.effect))
             #expect(acknowledged.count > 10)
             for case (.set(let text, _), _) in acknowledged { #expect(done.contains(text)) }
-            #expect(Set(try cluster.readEverywhere { $0.fired }).count == 1)
+            #expect(Set(try cluster.queryEverywhere { $0.fired }).count == 1)
             return cluster.effects.map { "\($0)" }
         }
         #expect(try run() == run())

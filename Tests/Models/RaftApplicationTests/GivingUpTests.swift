@@ -56,7 +56,7 @@ struct GivingUpTests {
     }
 
     private func failures(_ cluster: TestCluster<ActorGroup<Post>>, of id: String) throws -> [[String]?] {
-        try cluster.readEverywhere { $0[Outbox.self, id]?.failures }
+        try cluster.queryEverywhere { $0[Outbox.self, id]?.failures }
     }
 
     @Test("The actor learns of it once, and no later leader tries again")

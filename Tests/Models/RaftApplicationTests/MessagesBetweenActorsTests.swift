@@ -12,7 +12,7 @@ struct MessagesBetweenActorsTests {
 
     private func diary(of id: String, _ cluster: Cluster) throws -> [String] {
         try cluster.deliverMessages()
-        return try cluster.read(Pigeon.Diary(), of: id)
+        return try cluster.query(Pigeon.Diary(), of: id)
     }
 
     @Test("They arrive once and in order, through crashes and partitions", arguments: 1...4 as ClosedRange<UInt64>)
@@ -21,13 +21,15 @@ struct MessagesBetweenActorsTests {
         var number = 0
         let acknowledged = try cluster.runWithFaults(for: .seconds(15)) { _ in
             number += 1
-            return try? .init(Fly.tell(["\(number)"], to: "b"), to: "a")
+            return try? .init(Fly.note("\(number)", to: "b"), to: "a")
         }
         let arrived = try diary(of: "b", cluster).compactMap { Int($0.prefix { $0 != " " }) }
-        #expect(arrived == Set(arrived).sorted() && acknowledged.count > 10)
+        #expect(try arrived == diary(of: "a", cluster).compactMap { Int($0) })
+        #expect(Set(arrived).count == arrived.count)
+        #expect(acknowledged.count > 10)
         for case (let command, _) in acknowledged {
-            guard case .tell(let texts, _)? = command.message as? Fly else { continue }
-            #expect(arrived.contains { "\($0)" == texts[0] })
+            guard case .note(let text, _)? = command.message as? Fly else { continue }
+            #expect(arrived.contains { "\($0)" == text })
         }
     }
 
@@ -86,7 +88,7 @@ struct MessagesBetweenActorsTests {
         #expect(try cluster.send(Fly.tell([], to: "b"), to: "a") == 3)
         try cluster.advance(by: .seconds(2))
         #expect(try cluster.send(Fly.tell([], to: "b"), to: "a") == 0)
-        #expect(try cluster.read(Pigeon.Diary(), of: "b").count == 3)
+        #expect(try cluster.query(Pigeon.Diary(), of: "b").count == 3)
         #expect(throws: RaftError.self) { try cluster.deliverMessages() }
     }
 
@@ -95,7 +97,7 @@ struct MessagesBetweenActorsTests {
         let cluster = try TestCluster(Loft.self)
         try cluster.send(Pigeon.Word("hello"), to: "a")
         for id in ["a", "b"] { try cluster.send(Pigeon.Refused(), to: id) }
-        #expect(try cluster.read { $0.actorCount } == 1)
+        #expect(try cluster.query { $0.actorCount } == 1)
     }
 
     @Test("A key applies one caller's message once, also after restarts, until its time is over")

@@ -21,7 +21,7 @@ struct MigrationTests {
             configure: { $0.snapshotPolicy = hasSnapshots ? SnapshotPolicy(entryCount: 2) : .manual },
             from: TestRelease(Quotas<FirstQuota>.self), to: TestRelease(Quotas<MigratedQuota>.self))
         func totals() throws -> [Int] {
-            try ["old", "new", "absent"].map { try cluster.read(QuotaTotal<MigratedQuota>(), of: $0) }
+            try ["old", "new", "absent"].map { try cluster.query(QuotaTotal<MigratedQuota>(), of: $0) }
         }
         for node in [1, 2, 3] as [NodeID] {
             try cluster.send(Use(), to: "old")
@@ -36,7 +36,7 @@ struct MigrationTests {
         for node in [1, 2, 3] as [NodeID] { try cluster.upgrade(node) }
         #expect(try totals() == [117, 116, 120])
         #expect(try cluster.send(Use(), to: "late") == 119)
-        #expect(try cluster.readEverywhere { $0[MigratedQuota.self, "old"]?.remaining } == [117, 117, 117])
+        #expect(try cluster.queryEverywhere { $0[MigratedQuota.self, "old"]?.remaining } == [117, 117, 117])
     }
 
     @Test("An application gets those that are due in the order of their versions, once through all faults")
@@ -44,7 +44,7 @@ struct MigrationTests {
         let cluster = try TestCluster(
             configure: { ($0.applicationVersion, $0.raisesClusterVersion) = (3, false) }, machine: { Journal() })
         try cluster.runWithFaults(for: .seconds(5)) { _ in .spin(1) }
-        for lines in try cluster.readEverywhere({ $0.lines }) {
+        for lines in try cluster.queryEverywhere({ $0.lines }) {
             #expect(lines.prefix(2) == ["two", "three"] && Set(lines.dropFirst(2)) == ["3"])
         }
     }

@@ -25,6 +25,8 @@ struct Pigeon: ReplicatedActor {
         /// Tells the last one directly, and then by way of the other.
         case race(via: String, to: String)
         case circle
+        /// Also writes the text into the diary of the sender.
+        case note(String, to: String)
 
         /// Returns the backlog to `"b"`.
         func apply(to pigeon: inout Pigeon, in context: inout Pigeon.Context) -> Int {
@@ -40,6 +42,9 @@ struct Pigeon: ReplicatedActor {
                 context.send(Word("first"), to: id)
                 context.send(Fly.tell(["second"], to: id), to: other)
             case .circle: context.send(Fly.circle, to: context.id)
+            case .note(let text, let id):
+                pigeon.diary.append(text)
+                context.send(Word(text), to: id)
             }
             return context.backlog(to: Pigeon.self, "b")
         }

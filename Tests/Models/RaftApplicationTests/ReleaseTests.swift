@@ -61,9 +61,9 @@ struct ReleaseTests {
         let cluster = try TestCluster(
             configure: keepLog, from: Shop.release(1, requests: [Work.charge]),
             to: Shop.release(2, requests: [Work.mail, Work.charge]))
-        for order in 1...5 { try cluster.propose(Buy(order: order)) }
+        for order in 1...5 { try cluster.write(Buy(order: order)) }
         for node in nodes { try cluster.upgrade(node) }
-        try cluster.propose(Buy(order: 6))
+        try cluster.write(Buy(order: 6))
         try cluster.advance(by: .seconds(1))
         #expect(cluster.effects.map(\.effect) == (1...5).map(Work.charge) + [.mail(6), .charge(6)])
     }
@@ -79,7 +79,7 @@ struct ReleaseTests {
             ids.insert(id)
             throw Unexpected("no van")
         }
-        try cluster.propose(Buy(order: 1))
+        try cluster.write(Buy(order: 1))
         try cluster.upgrade(1)
         cluster.onEffect { _, _ in }
         try cluster.advance(by: .seconds(5))
@@ -92,7 +92,7 @@ struct ReleaseTests {
         let cluster = try TestCluster(
             nodeCount: 1, configure: keepLog, from: Shop.release(1, requests: []),
             to: Shop.release(2, requests: [Work.mail]))
-        try cluster.propose(Buy(order: 1))
+        try cluster.write(Buy(order: 1))
         #expect(refusal { try cluster.upgrade(1) }.contains("(effects)"))
     }
 
@@ -143,17 +143,17 @@ struct ReleaseTests {
             configure: { $0.snapshotPolicy = hasSnapshots ? SnapshotPolicy(entryCount: 2) : .manual },
             from: Shop.release(1) { _, _ in 1 }, to: Shop.release(2) { $1.version == 1 ? 1 : 100 })
         for node in nodes {
-            try cluster.propose(Buy(order: 1))
+            try cluster.write(Buy(order: 1))
             try cluster.upgrade(node)
         }
         try cluster.downgrade(2)
-        #expect(try cluster.propose(Buy(order: 1)) == 4)
-        #expect(try cluster.readEverywhere { $0.total } == [4, 4, 4])
+        #expect(try cluster.write(Buy(order: 1)) == 4)
+        #expect(try cluster.queryEverywhere { $0.total } == [4, 4, 4])
         try cluster.upgrade(2)
         try cluster.raiseVersion()
-        try cluster.propose(Buy(order: 1, isGift: true))
+        try cluster.write(Buy(order: 1, isGift: true))
         try cluster.upgrade(1)
-        #expect(try cluster.readEverywhere { $0.total } == [104, 104, 104])
+        #expect(try cluster.queryEverywhere { $0.total } == [104, 104, 104])
         #expect(refusal { try cluster.downgrade(1) }.contains("cannot continue with its data"))
     }
 
@@ -162,7 +162,7 @@ struct ReleaseTests {
         let cluster = try TestCluster(
             configure: keepLog, from: Shop.release(1) { _, _ in 1 }, to: Shop.release(2) { _, _ in 2 })
         if !isReplayed { try cluster.upgrade(1) }
-        try cluster.propose(Buy(order: 1))
+        try cluster.write(Buy(order: 1))
         let text = refusal { try isReplayed ? cluster.upgrade(1) : cluster.advance(by: .seconds(2)) }
         #expect(text.contains(isReplayed ? "differs in: total" : "differ in: total"))
     }
@@ -173,9 +173,9 @@ struct ReleaseTests {
             configure: { ($0.snapshotPolicy, $0.comparesCodableStates) = (.manual, false) },
             from: Shop.release(1) { _, _ in 1 }, to: Shop.release(2) { _, _ in 2 })
         try cluster.upgrade(1)
-        try cluster.propose(Buy(order: 1))
+        try cluster.write(Buy(order: 1))
         try cluster.advance(by: .seconds(2))
-        #expect(try cluster.readEverywhere { $0.total } == [2, 1, 1])
+        #expect(try cluster.queryEverywhere { $0.total } == [2, 1, 1])
     }
 
     @Test(
@@ -190,10 +190,10 @@ struct ReleaseTests {
         }
         let cluster = try TestCluster(
             nodeCount: 1, configure: keepLog, from: TestRelease(version: 1) { PlainShop() }, to: new)
-        try cluster.propose(Buy(order: 1))
+        try cluster.write(Buy(order: 1))
         guard action.isEmpty else { return #expect(refusal { try cluster.upgrade(1) }.contains(action)) }
         try cluster.upgrade(1)
-        #expect(try cluster.propose(Buy(order: 2)) == 2)
+        #expect(try cluster.write(Buy(order: 2)) == 2)
     }
 
     private func refusal(_ body: () throws -> Void) -> String {

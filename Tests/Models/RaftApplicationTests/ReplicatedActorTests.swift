@@ -152,8 +152,8 @@ struct ReplicatedActorTests {
         try cluster.send(Fill(count: 3), to: "caf\u{E9}")
         #expect(try cluster.send(Take(count: 2), to: "caf\u{E9}") == .taken)
         #expect(try cluster.send(Take(count: 2), to: "caf\u{E9}") == .only(1))
-        #expect(try cluster.read(Stock(), of: "cafe\u{301}") == 0)
-        #expect(try cluster.read { $0.actorCount } == 1)
+        #expect(try cluster.query(Stock(), of: "cafe\u{301}") == 0)
+        #expect(try cluster.query { $0.actorCount } == 1)
     }
 
     @Test("Timers belong to their actor, outlive snapshots and restarts, and end with it")
@@ -172,7 +172,7 @@ struct ReplicatedActorTests {
             if keys.count == 1 { throw Unexpected("the first attempt fails") }
         }
         try cluster.skipTime(by: .seconds(600))
-        let stocks = try cluster.read { group in
+        let stocks = try cluster.query { group in
             let group = copy group
             return ["kept", "cancelled", "removed", "reborn"].map { group[Shelf.self, $0]?.stock }
         }
@@ -194,10 +194,10 @@ struct ReplicatedActorTests {
         expectError("NaN") { try cluster.send(Weigh(grams: .nan), to: "a") }
         expectError("may not send") { try cluster.send(Fill(count: 1), to: "bob", as: ann) }
         expectError("may not send") { try cluster.send(Fill(count: 10), to: "ann", as: ann) }
-        expectError("may not ask") { _ = try cluster.read(Stock(), of: "bob", as: ann) }
+        expectError("may not ask") { _ = try cluster.query(Stock(), of: "bob", as: ann) }
         try cluster.send(Fill(count: 9), to: "ann", as: ann)
-        #expect(try cluster.read(Stock(), of: "ann", as: ann) == 9)
-        #expect(try cluster.read { $0.actorCount } == 1)
+        #expect(try cluster.query(Stock(), of: "ann", as: ann) == 9)
+        #expect(try cluster.query { $0.actorCount } == 1)
     }
 
     @Test("Wrong declarations are refused at the start")
@@ -212,7 +212,7 @@ struct ReplicatedActorTests {
         expectError("shelf[\"tea\"].stock") {
             let cluster = try TestCluster(Store.self)
             try cluster.send(Gamble(), to: "tea")
-            _ = try cluster.read(Stock(), of: "tea")
+            _ = try cluster.query(Stock(), of: "tea")
         }
     }
 
@@ -225,7 +225,7 @@ struct ReplicatedActorTests {
         for node in [1, 2, 3] as [NodeID] { try cluster.upgrade(node) }
         try cluster.raiseVersion()
         try cluster.send(Rack<Int8>.Load(count: 1, label: "green"), to: "tea")
-        #expect(try cluster.readEverywhere { $0[Rack<Int8>.self, "tea"]?.stock } == [13, 13, 13])
+        #expect(try cluster.queryEverywhere { $0[Rack<Int8>.self, "tea"]?.stock } == [13, 13, 13])
         #expect(
             try ActorGroup<Later<Rack<Int8>>>.Command(Rack<Int8>.Load(count: 1, label: ""), to: "a").requiredVersion
                 == 1)

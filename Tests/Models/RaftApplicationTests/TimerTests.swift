@@ -9,14 +9,14 @@ struct TimerTests {
     @Test("A timer fires once on every member, not early, also after a failover")
     func failover() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.set("a", after: .seconds(10)))
+        try cluster.write(.set("a", after: .seconds(10)))
         try cluster.crash(cluster.leader())
         try cluster.advance(by: .seconds(9))
-        #expect(try cluster.read { $0.fired } == [])
+        #expect(try cluster.query { $0.fired } == [])
         try cluster.advance(by: .milliseconds(1100))
-        #expect(try cluster.read { $0.fired } == ["a"])
+        #expect(try cluster.query { $0.fired } == ["a"])
         cluster.heal()
-        #expect(try cluster.readEverywhere { $0.fired } == [["a"], ["a"], ["a"]])
+        #expect(try cluster.queryEverywhere { $0.fired } == [["a"], ["a"], ["a"]])
     }
 
     @Test(
@@ -25,41 +25,41 @@ struct TimerTests {
     func order() throws {
         let cluster = try TestCluster { Reminders() }
         for (text, seconds) in [("late", 9000), ("moved", 5000), ("gone", 6000), ("early", 7000), ("moved", 8000)] {
-            try cluster.propose(.set(text, after: .seconds(seconds)))
+            try cluster.write(.set(text, after: .seconds(seconds)))
         }
         // Enough for snapshots that replace these entries.
-        for _ in 1...40 { try cluster.propose(.cancel("gone")) }
+        for _ in 1...40 { try cluster.write(.cancel("gone")) }
         for node in 1...3 as ClosedRange<UInt64> { try cluster.restart(NodeID(node)) }
         try cluster.skipTime(by: .seconds(6500))
-        #expect(try cluster.read { $0.fired } == [])
+        #expect(try cluster.query { $0.fired } == [])
         try cluster.skipTime(by: .seconds(86_400))
-        #expect(try cluster.readEverywhere { $0.fired }.allSatisfy { $0 == ["early", "moved", "late"] })
+        #expect(try cluster.queryEverywhere { $0.fired }.allSatisfy { $0 == ["early", "moved", "late"] })
     }
 
     @Test("More timers than one entry fires all fire, and one that sets itself again cannot hold an entry", .exhaustive)
     func many() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.setMany(2100))
+        try cluster.write(.setMany(2100))
         try cluster.advance(by: .seconds(6))
-        #expect(try cluster.read { $0.fired } == (0..<2100).map { "\($0)" })
+        #expect(try cluster.query { $0.fired } == (0..<2100).map { "\($0)" })
         #expect(Set(cluster.effects.map(\.id)).count == 2100)
-        try cluster.propose(.spin(50))
-        try cluster.propose(.cancel("spin"))
+        try cluster.write(.spin(50))
+        try cluster.write(.cancel("spin"))
         try cluster.advance(by: .seconds(1))
-        #expect(try cluster.read { $0.fired.count } < 2110)
+        #expect(try cluster.query { $0.fired.count } < 2110)
     }
 
     @Test("The time does not follow a wall clock that steps back, and timers keep working")
     func stepBack() throws {
         let cluster = try TestCluster { Reminders() }
-        try cluster.propose(.cancel("a"))
+        try cluster.write(.cancel("a"))
         try cluster.skipTime(by: .seconds(-86_400))
         try cluster.restart(cluster.leader())
-        try cluster.propose(.set("a", after: .seconds(5)))
+        try cluster.write(.set("a", after: .seconds(5)))
         try cluster.advance(by: .milliseconds(4900))
-        #expect(try cluster.read { $0.fired } == [])
+        #expect(try cluster.query { $0.fired } == [])
         try cluster.advance(by: .milliseconds(400))
-        #expect(try cluster.read { $0.fired == ["a"] && $0.times == $0.times.sorted() })
+        #expect(try cluster.query { $0.fired == ["a"] && $0.times == $0.times.sorted() })
     }
 
     @Test("A clock that is ahead of the wall clock lets it catch up")
@@ -76,10 +76,10 @@ struct TimerTests {
     @Test("A delay of any length is accepted")
     func extremes() throws {
         let cluster = try TestCluster(nodeCount: 1) { Reminders() }
-        try cluster.propose(.set("never", after: .seconds(Int64.max)))
-        try cluster.propose(.set("now", after: .seconds(Int64.min)))
+        try cluster.write(.set("never", after: .seconds(Int64.max)))
+        try cluster.write(.set("now", after: .seconds(Int64.min)))
         try cluster.advance(by: .seconds(3))
-        #expect(try cluster.read { $0.fired } == ["now"])
+        #expect(try cluster.query { $0.fired } == ["now"])
         let longest = Duration(attoseconds: .max)
         #expect(LeaderTime(sinceEpoch: .seconds(1)) + longest == LeaderTime(nanoseconds: .max))
         #expect(LeaderTime(nanoseconds: 0) - Duration(attoseconds: .min) == LeaderTime(nanoseconds: .max))

@@ -80,7 +80,7 @@ struct UnsavedStateTests {
 
     @Test("TestCluster names the property of an initial state")
     func initial() {
-        let error = #expect(throws: RaftError.self) { try TestCluster { UnreadableTotal() }.propose(.spin(1)) }
+        let error = #expect(throws: RaftError.self) { try TestCluster { UnreadableTotal() }.write(.spin(1)) }
         #expect(error?.message.contains("initial state") == true && error?.message.contains("total: ") == true)
     }
 

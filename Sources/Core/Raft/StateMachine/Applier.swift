@@ -507,7 +507,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
 
     @inline(never)
     private func showToObserver(_ entries: [EntryBatch]) {
-        settings.environment.applyObserver?.applied(CommandBatch(entries), to: machine, output: outputs.first, settings)
+        // With an observer a run has one entry. A command of a session has an output only if it was applied.
+        let entry = CommandBatch<Machine.Command>(entries, applying: outputs.isEmpty ? [] : [lastApplied])
+        settings.environment.applyObserver?.applied(entry, to: machine, output: outputs.first, settings)
     }
 
     /// Remembers the configuration in force at the last applied entry, because a snapshot carries it.

@@ -99,3 +99,10 @@ package struct CallerOrigin: Sendable {
         }
     }
 }
+
+extension Principal {
+    package internal(set) var origin: CallerOrigin {
+        get { connection as? CallerOrigin ?? CallerOrigin() }
+        set { connection = newValue }
+    }
+}

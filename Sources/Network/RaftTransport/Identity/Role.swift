@@ -1,14 +1,25 @@
+// The members of `Principal` and of its roles are visible wherever this module is.
+@_exported public import struct Raft.Principal
+
 /// The role of a certificate's holder in a cluster.
-///
-/// Whether a node is a voter or a learner depends on the cluster's configuration, not on its certificate.
-public enum Role: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
-    /// A node. Its name is its id.
-    case peer
-    /// Reads and writes keys.
-    case client
-    /// Reads keys, and changes none.
-    case clientRead = "client-read"
-    case admin
-    case metrics
-    public var description: String { rawValue }
+public typealias Role = Principal.Role
+package typealias CertificateRole = Principal.CertificateRole
+
+extension CertificateRole {
+    /// A distinct bit for each role, for the set of allowed roles that every call is checked against.
+    var bit: UInt8 {
+        switch self {
+        case .peer: 1
+        case .client: 2
+        case .clientRead: 4
+        case .admin: 8
+        case .metrics: 16
+        case .observer: 32
+        case .backup: 64
+        }
+    }
+}
+
+extension Set<Role> {
+    func adding(_ others: Set<CertificateRole>) -> Set<CertificateRole> { others.union(map(CertificateRole.init)) }
 }

@@ -85,9 +85,8 @@ extension MachineCall {
         throws(RPCStatus) -> EncodedCommand
     {
         let command = try decode(command: request.command)
-        if let reason = service.rules.check?(group, command) { throw RPCStatus(refusing: reason) }
-        guard service.isForHosts || service.rules.allowsCommand?(group, command, call.principal) == true else {
-            throw denial("send this command", detail: TrapSubject(request.command, of: Machine.Command.self).text)
+        do throws(ClientRefusal) { try service.rules.admit(command, from: client, in: group) } catch {
+            throw status(for: error, detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
         if let refusal = node.admissionRefusal(of: command) { throw RPCStatus(refusal) }
         let encoded = EncodedCommand(

@@ -70,29 +70,27 @@ extension MachineCall {
     private func admit(_ requests: [AskRequest], _ scope: BatchScope) -> ([Admission], refusals: [RPCStatus]) {
         var (admitted, refusals): ([Admission], [RPCStatus]) = ([], [])
         admitted.reserveCapacity(requests.count)
-        var type: Allowed?
+        let client = client
+        var last: (name: String, type: Allowed)?
         for (position, request) in requests.enumerated() {
             scope.enter(position)
-            if position == 0 || request.name != requests[position - 1].name {
-                type = service.rules.queries[request.name]
-            }
             do {
-                guard let type else { throw node.refusal(ofUndecodable: nil, otherwise: unknown(request.name)) }
+                let type: Allowed
+                if let last, last.name == request.name {
+                    type = last.type
+                } else {
+                    type = try service.rules.query(named: request.name, in: group)
+                    last = (request.name, type)
+                }
                 if let held = scope.refusal(at: position) { throw RPCStatus(held) }
-                admitted.append(.admitted(try type.admit(request, self)))
+                admitted.append(.admitted(try type.admit(request.query, request.known, client, group)))
             } catch {
-                let status = RPCStatus(ending: error)
+                let status = (error as? ClientRefusal).map { self.status(for: $0) } ?? RPCStatus(ending: error)
                 admitted.append(.refused(status))
                 refusals.append(status)
             }
         }
         return (admitted, refusals)
-    }
-
-    private func unknown(_ name: String) -> RPCStatus {
-        let remedy =
-            service.rules.remedyForUnknownQuery ?? "add it with `\(group.isEmpty ? "options." : "")clients.allow`"
-        return RPCStatus(refusing: "this node answers no query \"\(name.cut(toBytes: 100))\"; \(remedy)")
     }
 
     private enum Admission {

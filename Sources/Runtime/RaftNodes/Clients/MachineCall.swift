@@ -29,7 +29,9 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
     }
 
     package var caller: String? { service.isForHosts ? nil : call.principal.uri }
-    var acceptsCommands: Bool { service.isForHosts || service.rules.allowsCommand != nil }
+    var acceptsCommands: Bool { service.isForHosts || service.rules.acceptsCommands }
+    /// Nil if the rules for clients do not apply to the caller.
+    var client: Principal? { service.isForHosts ? nil : call.principal }
     var responder: Responder { Responder(call: call, kept: service.kept, observed: observed) }
 
     func serveSession() throws(RPCStatus) {
@@ -39,9 +41,7 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
 
     package func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
         do { return try body() } catch {
-            throw RPCStatus(
-                refusing:
-                    "\(Machine.self) cannot read the \(what): \(error); is the client of another program or version?")
+            throw RPCStatus(refusing: ClientRefusal.reason(unreadable: what, by: Machine.self, error))
         }
     }
 
@@ -53,10 +53,12 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
         }
     }
 
-    /// The same for a query.
-    func decode<Asked: Query>(_: Asked.Type, from bytes: [UInt8]) throws(RPCStatus) -> Asked {
-        do { return try reading("query") { try CodedValue.message(Asked.self, from: bytes, isStrict: true) } } catch {
-            throw node.refusal(ofUndecodable: nil, otherwise: error)
+    /// - Parameter detail: only for the audit log.
+    func status(for refusal: ClientRefusal, detail: @autoclosure () -> String? = nil) -> RPCStatus {
+        switch refusal {
+        case .denied(let action): denial(action, detail: detail())
+        case .invalid(let reason): RPCStatus(refusing: reason)
+        case .unknown(let reason): node.refusal(ofUndecodable: nil, otherwise: RPCStatus(refusing: reason))
         }
     }
 
@@ -64,7 +66,7 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
     func denial(_ action: String, detail: String? = nil) -> RPCStatus {
         let action = group.isEmpty ? action : "\(action) in group \(group)"
         service.audit.recordRefusal(of: call.principal, "may not \(action)" + (detail.map { ": \($0)" } ?? ""))
-        return RPCStatus(RaftError(.notAuthorized, "\(call.principal) may not \(action)"))
+        return RPCStatus(RaftError(denying: call.principal, action))
     }
 }
 

@@ -1,6 +1,6 @@
 package import Logging
 package import Raft
-package import RaftTransport
+internal import RaftTransport
 
 /// Records every administrative action, and who was refused.
 ///

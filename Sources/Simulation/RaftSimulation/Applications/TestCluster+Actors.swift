@@ -15,7 +15,7 @@ extension TestCluster {
             {
                 $0.applicationVersion = Service.version
                 configure(&$0)
-            }, TestGuest { try SimulatedMember($0, application: ActorGroup(), in: TestSurroundings($1)) })
+            }, TestGuest { try SimulatedMember($0, machine: ActorGroup(), in: TestSurroundings($1)) })
         let outline = ReleaseOutline(
             application: Machine.self, initial: nil, version: settings.applicationVersion, build: "")
         _ = try outline.flaws(after: nil, hasData: false)
@@ -47,7 +47,7 @@ extension TestCluster {
         if let caller, !command.isAllowed(for: caller) {
             throw RaftError(.notAuthorized, "\(caller) may not send this \(Message.name)")
         }
-        return try propose(command, as: caller).reply(to: Message.self)
+        return try write(command, as: caller).reply(to: Message.self)
     }
 
     /// Runs until all messages between actors have arrived, including those that they cause.
@@ -65,14 +65,14 @@ extension TestCluster {
     }
 
     /// Returns an actor's answer to a query. `caller` is as for ``send(_:to:as:)``.
-    public func read<Service, Asked: ActorQuery>(
+    public func query<Service, Asked: ActorQuery>(
         _ query: Asked, of id: String, as caller: String? = nil
     ) throws -> Asked.Answer where Machine == ActorGroup<Service> {
         let question = try ActorQuestion<Service, Asked>(query, of: id)
         if let caller, !question.isAllowed(for: caller) {
             throw RaftError(.notAuthorized, "\(caller) may not ask this \(Asked.name)")
         }
-        return try question.answer(from: read { copy $0 })
+        return try question.answer(from: self.query { copy $0 })
     }
 
     /// The effects of one kind of actor that were done, in order. One that was repeated is here twice, with the same key.

@@ -15,7 +15,8 @@ final class TestUpgrade: @unchecked Sendable {
     func makeMember<Old, New>(
         _ parts: NodeParts, _ guest: TestGuest<New>, old: TestRelease<Old>, new: TestRelease<New>
     ) throws -> SimulatedMember<New> {
-        var (parts, world) = (parts, TestSurroundings(guest))
+        var parts = parts
+        var world = TestSurroundings(guest)
         let id = parts.configuration.id
         let isNew = upgraded.contains(id)
         let isCompared = parts.configuration.comparesCodableStates && !parts.configuration.acceptsChangedReplay
@@ -27,16 +28,15 @@ final class TestUpgrade: @unchecked Sendable {
             marks[id] = $0
             if isCompared { compare($0, of: id) }
         }
-        if isNew { return try new.makeMember(parts, world) }
-        // The simulation has one thread.
-        nonisolated(unsafe) let new = new
+        if isNew { return try SimulatedMember(parts, machine: new.machine(), in: world) }
         world.perform = { [self, perform = world.perform] effect, id in
-            do { return perform(try new.adopt(effect), id) } catch {
+            do { return perform(try New.applicationEngineType?.adopt(effect) ?? effect, id) } catch {
                 failure = RaftError(.stateMachine, "the later release cannot read the effect \(effect): \(error)")
                 return error
             }
         }
-        return SimulatedMember(try old.makeMember(parts, world), version: old.version, seenAs: new)
+        let member = try SimulatedMember(parts, machine: old.machine(), in: world)
+        return SimulatedMember(member, version: old.version, seenAs: new)
     }
 
     private func compare(_ mark: ReplayMark, of id: NodeID) {
@@ -57,26 +57,40 @@ extension SimulatedMember {
     fileprivate init<Old>(_ old: SimulatedMember<Old>, version: UInt32, seenAs release: TestRelease<Machine>) {
         // The simulation has one thread.
         nonisolated(unsafe) let release = release
-        (node, messageCount) = (old.node, old.messageCount)
+        node = old.node
+        programNode = nil
+        loop = old.loop
+        failOpenCalls = old.failOpenCalls
+        messageCount = old.messageCount
         state = ReplicatedState { [state = old.state] wait, condition in
             state.add(wait) { machine, index in
                 do { return condition(try Self.state(of: copy machine, version, at: index, as: release), index) } catch
                 {
-                    wait.fail(
-                        RaftError(.stateMachine, "the later release cannot read the earlier one's state: \(error)"))
+                    wait.fail(RaftError(unreadableState: error))
                     return true
                 }
             }
         }
-        propose = { command, caller, done in
+        query = { [node = old.node] consistency, timeout, body, failure in
+            let read: @Sendable (borrowing Old) -> Void = { machine in
+                let index = node.withStatus(\.lastApplied)
+                do { body(try Self.state(of: copy machine, version, at: index, as: release)) } catch {
+                    failure(RaftError(unreadableState: error))
+                }
+            }
+            old.query(consistency, timeout, read, failure)
+        }
+        write = { command, caller, timeout, wantsID, done in
             guard command.requiredVersion <= version else {
-                let reason = "the command needs version \(command.requiredVersion), and the leader runs \(version)"
+                let reason = "the command needs version \(command.requiredVersion), and a member runs \(version)"
                 return done(.failure(RaftError(.unsupportedByMembers, reason)))
             }
             var bytes: [UInt8] = []
             command.encode(into: &bytes)
             do {
-                old.propose(try Old.Command(decoding: bytes[...]), caller) { done($0.flatMap { Self.output($0) }) }
+                old.write(try Old.Command(decoding: bytes[...]), caller, timeout, wantsID) { result in
+                    done(result.flatMap { written in Self.output(written.output).map { (output: $0, id: written.id) } })
+                }
             } catch {
                 let reason = "version \(version) cannot read the command; give it a higher requiredVersion: \(error)"
                 done(.failure(RaftError(.corrupt, reason)))
@@ -103,5 +117,11 @@ extension SimulatedMember {
                 RaftError(.corrupt, "the output \(old) cannot be read as \(Machine.Output.self)", outcome: .unknown))
         }
         return .success(output)
+    }
+}
+
+extension RaftError {
+    fileprivate init(unreadableState error: any Error) {
+        self.init(.stateMachine, "the later release cannot read the earlier one's state: \(error)")
     }
 }

@@ -137,6 +137,12 @@ final class Deadlines: Sendable {
     /// A stored call can refer to its node, which would then never be freed. The node answers its calls when it ends.
     private func removeAll() { _ = state.withLock { exchange(&$0, with: State()) } }
 
+    /// Ends every stored call now, in the order of the deadlines.
+    func failAll(with error: RaftError) {
+        let stored = state.withLock { exchange(&$0, with: State()) }
+        for entry in (Array(stored.orderly) + stored.others.unordered).sorted() { entry.call.fail(error) }
+    }
+
     private func fire() {
         let now = loop.now
         var late: [Entry] = []

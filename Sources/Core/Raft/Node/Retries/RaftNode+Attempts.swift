@@ -71,14 +71,21 @@ extension RaftNode {
     }
 
     /// Answers the commands that wait when the node ends. The node answers those that are under way itself.
-    func failWritesAtEnd() {
-        onEnd { [writes, stopped] in
-            let left = writes.withLock { schedule in
-                schedule.hasEnded = true
-                return schedule.queue.takeAll()
-            }
-            for write in left { write.fail(stopped) }
+    func failWritesAtEnd() { onEnd { [writes, stopped] in Self.end(writes, with: stopped) } }
+
+    /// Answers the open calls that have a deadline, after ``abandon()``. They refer to the node, and would keep it in memory.
+    package func failAbandonedCalls() {
+        Self.end(writes, with: stopped)
+        reads.end()
+        deadlines.failAll(with: stopped)
+    }
+
+    private static func end(_ writes: Locked<WriteSchedule>, with error: RaftError) {
+        let left = writes.withLock { schedule in
+            schedule.hasEnded = true
+            return schedule.queue.takeAll()
         }
+        for write in left { write.fail(error) }
     }
 
     var stopped: RaftError { RaftError(.stopped, "node \(settings.id) has stopped, or is stopping") }

@@ -1,6 +1,6 @@
-internal import RaftTransport
+public import Raft
 
-/// Says which commands and queries a node accepts from a ``ClusterClient``, and from whom. What is not allowed is refused.
+/// Says which commands and queries a node accepts from a `ClusterClient`, and from whom. What is not allowed is refused.
 ///
 /// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call
 /// decides, on any thread, so give all members the same rules.
@@ -8,9 +8,9 @@ internal import RaftTransport
 /// Replies in sessions are not private. If one client repeats another client's request, a plain state machine returns
 /// the stored reply, provided that the client may send commands. An application returns it only to the original caller.
 public struct ClientRules<Machine: StateMachine>: Sendable {
-    private(set) var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
+    private var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
     /// By their names.
-    private(set) var queries: [String: AllowedQuery<Machine>] = [:]
+    package private(set) var queries: [String: AllowedQuery<Machine>] = [:]
     private var types: [String: ObjectIdentifier] = [:]
     /// A name that two types of query have.
     private var ambiguousName: String?
@@ -28,7 +28,10 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
 
     package var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
 
+    package var acceptsCommands: Bool { allowsCommand != nil }
+
     package func validate() throws(RaftError) {
+        if acceptsCommands, OutputCodec<Machine.Output>.found == nil { throw OutputCodec<Machine.Output>.missing }
         guard let name = ambiguousName else { return }
         throw RaftError(.invalidConfiguration, "two queries have the name \(name); give one another `queryName`")
     }
@@ -69,5 +72,24 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
         let other = types.updateValue(ObjectIdentifier(type), forKey: type.queryName)
         if let other, other != ObjectIdentifier(type) { ambiguousName = type.queryName }
         queries[type.queryName] = AllowedQuery(subject: subject, isAllowed)
+    }
+
+    // MARK: Decisions
+
+    /// - Parameters:
+    ///   - caller: nil for the program on a host, which may send every command.
+    ///   - group: empty on a single node.
+    package func admit(_ command: Machine.Command, from caller: Principal?, in group: String) throws(ClientRefusal) {
+        if let reason = check?(group, command) { throw .invalid(reason) }
+        guard let caller else { return }
+        guard caller.role == .client, allowsCommand?(group, command, caller) == true else {
+            throw .denied(action: "send this command")
+        }
+    }
+
+    package func query(named name: String, in group: String) throws(ClientRefusal) -> AllowedQuery<Machine> {
+        if let query = queries[name] { return query }
+        let remedy = remedyForUnknownQuery ?? "add it with `\(group.isEmpty ? "options." : "")clients.allow`"
+        throw .unknown("this node answers no query \"\(name.cut(toBytes: 100))\"; \(remedy)")
     }
 }

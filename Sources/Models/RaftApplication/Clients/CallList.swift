@@ -12,9 +12,9 @@ package protocol CallList: Sendable {
 
 /// The labels of one command or query.
 package struct CallName: Hashable, Sendable {
-    let kind: String
-    let name: String
-    let isQuery: Bool
+    package let kind: String
+    package let name: String
+    package let isQuery: Bool
 
     package init(kind: String, name: String, isQuery: Bool) {
         self.kind = kind

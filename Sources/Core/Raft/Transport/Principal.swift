@@ -1,5 +1,3 @@
-public import Raft
-
 /// The identity of the holder of a certificate, from the certificate's only identity URI.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The cluster's name.
@@ -9,9 +7,10 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     package let certificateRole: CertificateRole
     /// For a peer, the node's id in decimal; otherwise any name.
     public var name: String { details.name }
-    package internal(set) var origin: CallerOrigin {
-        get { details.origin }
-        set { details = Details(cluster: cluster, name: name, uri: uri, origin: newValue) }
+    /// What the transport knows about the connection of a caller.
+    package var connection: (any Sendable)? {
+        get { details.connection }
+        set { details = Details(cluster: cluster, name: name, uri: uri, connection: newValue) }
     }
     private var details: Details
 
@@ -21,10 +20,13 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         /// Kept, because a service of actors gets it with every call.
         let uri: String
         /// No part of the identity.
-        let origin: CallerOrigin
+        let connection: (any Sendable)?
 
-        init(cluster: String, name: String, uri: String, origin: CallerOrigin) {
-            (self.cluster, self.name, self.uri, self.origin) = (cluster, name, uri, origin)
+        init(cluster: String, name: String, uri: String, connection: (any Sendable)?) {
+            self.cluster = cluster
+            self.name = name
+            self.uri = uri
+            self.connection = connection
         }
 
         static func == (a: Details, b: Details) -> Bool { a === b || (a.name == b.name && a.cluster == b.cluster) }
@@ -66,7 +68,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
             }
         }
         let cluster = String(decoding: parts[0], as: UTF8.self)
-        details = Details(cluster: cluster, name: name, uri: uri, origin: CallerOrigin())
+        details = Details(cluster: cluster, name: name, uri: uri, connection: nil)
         certificateRole = role
     }
 
@@ -98,6 +100,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     /// The id of a peer; nil for other roles.
     public var node: NodeID? { role == .peer ? UInt64(name).map { NodeID($0) } : nil }
+    /// The identity as text, such as `raft://prod/client/ann`.
     public var uri: String { details.uri }
     public var description: String { uri }
 }
