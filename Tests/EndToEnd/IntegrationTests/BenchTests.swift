@@ -1,5 +1,5 @@
 import Foundation
-import RaftSimulation
+import RaftHistory
 import TestSupport
 import Testing
 
