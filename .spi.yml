@@ -19,7 +19,6 @@ builder:
         - RaftKeyValue
         - RaftServer
         - RaftGroups
-        - RaftHistory
         - RaftProcess
         - RaftProtocol
         - RaftRouting

@@ -1,5 +1,5 @@
 public import Logging
-public import Raft
+package import Raft
 
 /// Keeps log messages at level warning and above.
 public struct WarningLog: LogHandler {
@@ -7,7 +7,7 @@ public struct WarningLog: LogHandler {
     public var logLevel = Logger.Level.warning
     public var metadata: Logger.Metadata = [:]
 
-    public init(lines: Locked<[String]>) { self.lines = lines }
+    package init(lines: Locked<[String]>) { self.lines = lines }
 
     public subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }

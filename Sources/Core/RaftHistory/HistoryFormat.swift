@@ -4,9 +4,9 @@ internal import Raft
 ///
 /// It is implemented by hand, because this library does not use Foundation. It is strict, because a checker that
 /// guesses the meaning of a line proves nothing.
-public enum HistoryFormat {
+package enum HistoryFormat {
     /// Returns one line, without the line break.
-    public static func line(_ operation: HistoryOperation) -> String {
+    package static func line(_ operation: HistoryOperation) -> String {
         let (name, given) =
             switch operation.kind {
             case .put(let value): ("put", JSONText.quoted(value))
@@ -28,7 +28,7 @@ public enum HistoryFormat {
     }
 
     /// Returns the contents of a whole file.
-    public static func text(_ operations: some Sequence<HistoryOperation>) -> String {
+    package static func text(_ operations: some Sequence<HistoryOperation>) -> String {
         var text = ""
         for operation in operations {
             text += line(operation)
@@ -41,7 +41,7 @@ public enum HistoryFormat {
     ///
     /// - Throws: ``HistoryFormatError`` for the first invalid line. A line is invalid if it is not UTF-8 or not JSON,
     ///   if a field is missing, unknown or of the wrong type, or if the answer does not fit the call.
-    public static func operations(from bytes: [UInt8]) throws(HistoryFormatError) -> [HistoryOperation] {
+    package static func operations(from bytes: [UInt8]) throws(HistoryFormatError) -> [HistoryOperation] {
         var operations: [HistoryOperation] = []
         var number = 0
         var start = bytes.startIndex
@@ -127,10 +127,10 @@ public enum HistoryFormat {
 }
 
 /// The error for a line that is not a valid operation.
-public struct HistoryFormatError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct HistoryFormatError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The number of the line, starting at 1.
-    public let line: Int
+    package let line: Int
     /// What is wrong with the line, and what is expected instead.
-    public let message: String
-    public var description: String { "line \(line): \(message)" }
+    package let message: String
+    package var description: String { "line \(line): \(message)" }
 }

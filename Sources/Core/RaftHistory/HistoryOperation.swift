@@ -28,9 +28,9 @@ internal import Raft
 /// | `append` | text to append to the value; an absent key counts as empty | `"ok"` |
 ///
 /// If the outcome is unknown, the call may take effect at any time after it began, or never.
-public struct HistoryOperation: Hashable, Sendable {
+package struct HistoryOperation: Hashable, Sendable {
     /// The called operation.
-    public enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         case put(String)
         case get
         /// Sets the key to `new` if it is `expected`; nil for absent.
@@ -40,7 +40,7 @@ public struct HistoryOperation: Hashable, Sendable {
     }
 
     /// The answer to a call.
-    public enum Result: Hashable, Sendable {
+    package enum Result: Hashable, Sendable {
         /// A put or an append has taken effect.
         case done
         /// The value that a get found, or nil if the key was absent.
@@ -50,21 +50,21 @@ public struct HistoryOperation: Hashable, Sendable {
     }
 
     /// The client that made the call. A client makes one call at a time.
-    public let client: UInt64
+    package let client: UInt64
     /// The key. Every key is an independent register.
-    public let key: String
-    public let kind: Kind
+    package let key: String
+    package let kind: Kind
     /// When the call began, in nanoseconds from 0. All calls of a history use the same monotonic clock.
-    public let callNanoseconds: Int64
+    package let callNanoseconds: Int64
     /// The answer, or nil if the outcome is unknown.
-    public private(set) var result: Result?
+    package private(set) var result: Result?
     /// When the answer arrived. Nil exactly if ``result`` is nil.
-    public private(set) var returnNanoseconds: Int64?
+    package private(set) var returnNanoseconds: Int64?
 
     /// Creates a call with an unknown outcome. Call ``finish(_:at:)`` when the answer arrives.
     ///
     /// - Precondition: `callNanoseconds` is not negative.
-    public init(client: UInt64, key: String, kind: Kind, callNanoseconds: Int64) {
+    package init(client: UInt64, key: String, kind: Kind, callNanoseconds: Int64) {
         precondition(callNanoseconds >= 0, "a call at \(callNanoseconds) ns")
         self.client = client
         self.key = key
@@ -75,7 +75,7 @@ public struct HistoryOperation: Hashable, Sendable {
     /// Records the answer.
     ///
     /// - Precondition: `result` is possible for this kind of call, and `nanoseconds` is not before the call.
-    public mutating func finish(_ result: Result, at nanoseconds: Int64) {
+    package mutating func finish(_ result: Result, at nanoseconds: Int64) {
         precondition(kind.allows(result), "\(kind) cannot end with \(result)")
         precondition(nanoseconds >= callNanoseconds, "returned at \(nanoseconds) ns, called at \(callNanoseconds) ns")
         self.result = result
@@ -83,7 +83,7 @@ public struct HistoryOperation: Hashable, Sendable {
     }
 
     /// Returns this call with its answer.
-    public func finished(_ result: Result, at nanoseconds: Int64) -> HistoryOperation {
+    package func finished(_ result: Result, at nanoseconds: Int64) -> HistoryOperation {
         var copy = self
         copy.finish(result, at: nanoseconds)
         return copy
@@ -101,7 +101,7 @@ extension HistoryOperation.Kind {
 
 extension HistoryOperation: CustomStringConvertible {
     /// Such as `client 3: put "a" → ok, 1000…2000 ns`. Always on one line, whatever the texts contain.
-    public var description: String {
+    package var description: String {
         "client \(client): \(call) → \(answer), \(callNanoseconds)…\(returnNanoseconds.map { "\($0)" } ?? "") ns"
     }
 

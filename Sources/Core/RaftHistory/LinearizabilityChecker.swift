@@ -4,9 +4,9 @@
 ///
 /// At first every key is absent. Keys are independent: a history is linearizable exactly if the part of each key is
 /// (locality, §3.3 there). A call with an unknown outcome may take effect at any time after its beginning, or never.
-public struct LinearizabilityChecker: Sendable {
+package struct LinearizabilityChecker: Sendable {
     /// The result of a check.
-    public enum Verdict: Hashable, Sendable {
+    package enum Verdict: Hashable, Sendable {
         case linearizable
         /// The history is not linearizable. `explanation` names the first impossible answer and lists the calls that
         /// prove it, one per line.
@@ -20,12 +20,12 @@ public struct LinearizabilityChecker: Sendable {
     ///
     /// A limit is needed because the problem is NP-complete. A history in which every write has a different value takes
     /// about one step per call.
-    public var maximumStepCount: Int
+    package var maximumStepCount: Int
 
-    public init(maximumStepCount: Int = 10_000_000) { self.maximumStepCount = maximumStepCount }
+    package init(maximumStepCount: Int = 10_000_000) { self.maximumStepCount = maximumStepCount }
 
     /// Checks whether every call can have happened at one moment between its beginning and its answer.
-    public func check(_ history: [HistoryOperation]) -> Verdict {
+    package func check(_ history: [HistoryOperation]) -> Verdict {
         var places: [[UInt8]: Int] = [:]
         var keys: [(key: String, operations: [HistoryOperation])] = []
         for operation in history {

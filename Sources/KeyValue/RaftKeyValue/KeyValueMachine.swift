@@ -26,7 +26,7 @@ public final class KeyValueMachine: StateMachine {
         didSet { appliedIndex.withLock { [lastApplied] in $0 = lastApplied?.index.rawValue ?? $0 } }
     }
     /// The reason why an existing state was discarded, for the log; nil if it was kept or there was none.
-    public private(set) var discardReason: String?
+    package private(set) var discardReason: String?
 
     /// Whether the state was discarded because it was damaged.
     package private(set) var wasDamaged = false
@@ -179,7 +179,7 @@ public final class KeyValueMachine: StateMachine {
     /// Discards the state if it includes entries that the log does not have, because other entries may replace them.
     ///
     /// - Parameter logEnd: the last entry of the log.
-    public func discard(ifAbove logEnd: LogID) throws { try discard(ifAbove: logEnd) { _ in } }
+    package func discard(ifAbove logEnd: LogID) throws { try discard(ifAbove: logEnd) { _ in } }
 
     package func discard(ifAbove logEnd: LogID, verifySource: (String) throws -> Void) throws {
         guard let lastApplied, lastApplied.index > logEnd.index || lastApplied.term > logEnd.term else { return }
@@ -234,7 +234,7 @@ public final class KeyValueMachine: StateMachine {
     /// Removes a state and its directory, if they exist. The state must not be in use.
     ///
     /// - Throws: `RaftError.Code.storage` if they cannot be removed, or if the directory contains other files.
-    public static func erase(directory: String) throws(RaftError) {
+    package static func erase(directory: String) throws(RaftError) {
         var information = stat()
         guard stat(directory, &information) == 0 else { return }
         try StateFiles(directory: directory).remove()
@@ -354,7 +354,7 @@ public final class KeyValueMachine: StateMachine {
 
     /// Returns the last log entry applied to the state in a directory; nil if there is no state, or a start would
     /// discard it. The state must not be in use.
-    public static func applied(in directory: String) throws(RaftError) -> LogIndex? {
+    package static func applied(in directory: String) throws(RaftError) -> LogIndex? {
         guard StateFiles(directory: directory).hasState else { return nil }
         try LMDBLibrary.loaded.checkIsKnown()
         let marker = CleanShutdownMarker(

@@ -8,7 +8,7 @@ public enum EntryKind: UInt8, Sendable {
     case command = 1
     /// A ``ClusterConfiguration``.
     case configuration = 2
-    /// A command sent in a client session. Its payload begins with a ``SessionRequest``.
+    /// A command sent in a client session. Its payload begins with the session and the number of the command.
     case sessionCommand = 3
     /// An operation on a session itself: to register it, keep it alive or end it.
     case session = 4
@@ -34,10 +34,9 @@ public enum EntryKind: UInt8, Sendable {
 ///            29  u8   record version, 1
 ///            30  u16  zero
 ///            32  payload
-@_documentation(visibility: internal)
-public enum EntryFormat {
+package enum EntryFormat {
     /// The number of bytes before the payload.
-    public static let headerSize = 32
+    package static let headerSize = 32
     static let version: UInt8 = 1
 
     /// Appends one record to `bytes`.

@@ -43,7 +43,7 @@ extension ClusterConfiguration {
     ///
     /// The history id is written as the last removed member, under node id 0, which no node has. Releases that do not
     /// know it therefore keep it from one configuration to the next.
-    public var encoded: [UInt8] {
+    package var encoded: [UInt8] {
         let version = format
         let isPlain = version == Self.plainVersion
         var bytes: [UInt8] = [version, UInt8(voterSets.count)]
@@ -119,7 +119,7 @@ extension ClusterConfiguration {
     }
 
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not exactly one valid configuration.
-    public init(decoding bytes: some Sequence<UInt8>) throws(RaftError) {
+    package init(decoding bytes: some Sequence<UInt8>) throws(RaftError) {
         var rest = ArraySlice(Array(bytes))
         func corrupt(_ reason: String) -> RaftError { RaftError(.unknownFormat, "configuration entry: \(reason)") }
         func take<T: FixedWidthInteger>(_: T.Type) throws(RaftError) -> T {

@@ -40,11 +40,11 @@ public struct ClusterConfiguration: Hashable, Sendable {
     }
 
     /// A node that used to be a member.
-    public struct Removed: Hashable, Sendable {
-        public let id: NodeID
+    package struct Removed: Hashable, Sendable {
+        package let id: NodeID
         /// The removed incarnation, or nil if it was not known at the time.
-        public let incarnation: Incarnation?
-        public init(id: NodeID, incarnation: Incarnation?) {
+        package let incarnation: Incarnation?
+        package init(id: NodeID, incarnation: Incarnation?) {
             self.id = id
             self.incarnation = incarnation
         }
@@ -69,7 +69,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
         public var standbyDelay = Duration.seconds(600)
         /// Whether an operator has forbidden standbys to replace voters.
         public var areStandbysPaused = false
-        public init(
+        package init(
             timing: ClusterTiming? = nil, preferredZone: String? = nil, durableZones: Int = 1,
             version: ClusterVersion = .first, applicationVersion: UInt32 = 0
         ) {
@@ -82,9 +82,9 @@ public struct ClusterConfiguration: Hashable, Sendable {
     }
 
     /// The maximum number of members. It is more than any cluster needs, and limits the cost of a hostile member list.
-    public static let maximumMemberCount = 255
+    package static let maximumMemberCount = 255
     /// The maximum number of removed members that are remembered. The newest ones are kept.
-    public static let maximumRemovedCount = 1024
+    package static let maximumRemovedCount = 1024
 
     /// All properties, behind one reference. A step reads the current configuration many times, so a copy must cost no
     /// more than one reference count.
@@ -123,15 +123,15 @@ public struct ClusterConfiguration: Hashable, Sendable {
 
     /// The set of voters, or two sets while a change of voters is under way (joint consensus, §6). Decisions then need
     /// a majority of each. Each set is sorted and not empty.
-    public var voterSets: [[NodeID]] { contents.voterSets }
+    package var voterSets: [[NodeID]] { contents.voterSets }
     /// All members, sorted by id: the voters of every set, and the learners.
     public var members: [Member] { contents.members }
     /// The nodes of the first of two voter sets that are removed from the cluster when the change is complete, sorted.
     /// Other nodes that lose their vote stay as learners.
-    public var leaving: [NodeID] { contents.leaving }
+    package var leaving: [NodeID] { contents.leaving }
     /// The removed members, in order of removal. An id that is in use again can be listed here, with its earlier
     /// incarnations.
-    public var removed: [Removed] { contents.removed }
+    package var removed: [Removed] { contents.removed }
     /// ``removed`` as it is stored, and as the next configuration inherits it: see GenerationRecords.swift.
     var records: [Removed] { contents.records }
     /// How long a voter that has heard from a leader votes for nobody else, measured by its own clock. This allows the
@@ -145,7 +145,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     ///
     /// The first configuration that binds a member to its incarnation sets it, and all later ones keep it. Nil until
     /// then.
-    public var historyID: UInt64? { contents.historyID }
+    package var historyID: UInt64? { contents.historyID }
     /// What holds for the cluster as a whole.
     public var policy: Policy { contents.policy }
     /// All nodes that vote in any set, sorted.
@@ -158,7 +158,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     ///   voter of a set may lead, a voter is marked for promotion, the lease window is not above zero or is above an
     ///   hour, the history id is zero, the timers cannot work, entries are to be durable in more zones than there are, or
     ///   this program does not support the cluster's version.
-    public init(
+    package init(
         voterSets: [[NodeID]], members: [Member], leaving: [NodeID] = [], removed: [Removed] = [],
         leaseWindow: Duration? = nil, historyID: UInt64? = nil, policy: Policy = Policy()
     ) throws(RaftError) {
@@ -311,16 +311,16 @@ public struct ClusterConfiguration: Hashable, Sendable {
     public func zone(of id: NodeID) -> String? { position(of: id).flatMap { members[$0].zone } }
     /// Whether `id` can decide alone: it is the only voter of every set. To be the only voter of one set is not enough
     /// (R12).
-    public func isSoleVoter(_ id: NodeID) -> Bool { voterSets.allSatisfy { $0 == [id] } }
+    package func isSoleVoter(_ id: NodeID) -> Bool { voterSets.allSatisfy { $0 == [id] } }
 
     /// Whether this incarnation of the node was removed. A removal with an unknown incarnation applies to all of them.
-    public func isRemoved(_ id: NodeID, _ incarnation: Incarnation) -> Bool {
+    package func isRemoved(_ id: NodeID, _ incarnation: Incarnation) -> Bool {
         !contains(id) && removed.contains { $0.id == id && ($0.incarnation == nil || $0.incarnation == incarnation) }
     }
 
     /// Whether both configurations have the same members, votes, addresses and lease window. Ignores the members'
     /// incarnations, leadership preferences and zones, which learners are to be promoted, and the policy.
-    public func hasSameMembers(as other: ClusterConfiguration) -> Bool {
+    package func hasSameMembers(as other: ClusterConfiguration) -> Bool {
         voterSets == other.voterSets && leaving == other.leaving && members.count == other.members.count
             && leaseWindow == other.leaseWindow
             && zip(members, other.members).allSatisfy { $0.id == $1.id && $0.address == $1.address }

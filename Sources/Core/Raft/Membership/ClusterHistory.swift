@@ -3,13 +3,13 @@
 /// Two clusters that were bootstrapped with the same members have the same ``Hello/bootstrap``. This happens, for
 /// example, when a majority of the members lose their disks and are bootstrapped again. The two histories have
 /// different ids, so that a member with the old data and the new members refuse each other.
-public struct ClusterHistory: Hashable, Sendable {
+package struct ClusterHistory: Hashable, Sendable {
     /// The id of the history: ``ClusterConfiguration/historyID``.
-    public var id: UInt64
+    package var id: UInt64
     /// Whether the node knows that the configuration which set the id is committed. Until then another leader of the
     /// same cluster may still set a different id.
-    public var isCommitted: Bool
-    public init(id: UInt64, isCommitted: Bool) {
+    package var isCommitted: Bool
+    package init(id: UInt64, isCommitted: Bool) {
         self.id = id
         self.isCommitted = isCommitted
     }

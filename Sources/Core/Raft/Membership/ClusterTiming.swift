@@ -8,7 +8,7 @@ public struct ClusterTiming: Hashable, Sendable {
     /// How long a follower waits for a leader before it starts an election.
     public var electionTimeout: ClosedRange<Duration>
 
-    public init(heartbeatInterval: Duration, electionTimeout: ClosedRange<Duration>) {
+    package init(heartbeatInterval: Duration, electionTimeout: ClosedRange<Duration>) {
         self.heartbeatInterval = heartbeatInterval
         self.electionTimeout = electionTimeout
     }

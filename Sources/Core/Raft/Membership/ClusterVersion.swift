@@ -12,7 +12,7 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     public static let first = ClusterVersion(rawValue: 1)
     /// The lowest version at which a cluster runs, and the newest that 0.8.0 can read. A leader that finds a lower one raises
     /// it with its first entry, even if the version is held.
-    public static let lowest = ClusterVersion(rawValue: 7)
+    package static let lowest = ClusterVersion(rawValue: 7)
     /// The newest version that this program can read and write.
     public static let newest = ClusterVersion(rawValue: 8)
 

@@ -4,7 +4,7 @@
 /// under that id (Vanlightly, "How to lose messages on a Kafka cluster": the same holds for Raft).
 ///
 /// The node stores two more values here. Under its own id, it remembers that its log began with entries from a leader.
-/// Under id 0, which no node has, it stores the id of the cluster's history (``ClusterConfiguration/historyID``).
+/// Under id 0, which no node has, it stores the id of the cluster's history.
 public protocol PeerMemory: AnyObject, Sendable {
     /// Returns the first incarnation of `node` that this node accepted, or nil if there is none. Can be called on any
     /// thread.

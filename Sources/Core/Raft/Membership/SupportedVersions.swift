@@ -6,7 +6,7 @@ public struct SupportedVersions: Hashable, Sendable {
     public var application: UInt32
 
     /// The default is what every member supports.
-    public init(cluster: ClusterVersion = .lowest, application: UInt32 = 0) {
+    package init(cluster: ClusterVersion = .lowest, application: UInt32 = 0) {
         self.cluster = cluster
         self.application = application
     }

@@ -1,16 +1,15 @@
 /// Finds what a majority of voters agrees on. In a joint configuration a decision needs a majority of the old voters
 /// *and* a majority of the new ones, so each set is counted separately (§6).
-@_documentation(visibility: internal)
-public struct VoterQuorum: Sendable {
+package struct VoterQuorum: Sendable {
     private let sets: [[NodeID]]
     /// - Parameter configuration: The configuration whose voters decide.
-    public init(_ configuration: ClusterConfiguration) { sets = configuration.voterSets }
+    package init(_ configuration: ClusterConfiguration) { sets = configuration.voterSets }
 
     /// Returns how many voters form a majority in a set of `count`.
-    public static func majority(of count: Int) -> Int { count / 2 + 1 }
+    package static func majority(of count: Int) -> Int { count / 2 + 1 }
 
     /// Whether the voters for which `agrees` returns true form a quorum. Nodes that do not vote are not counted.
-    public func isReached(where agrees: (NodeID) -> Bool) -> Bool {
+    package func isReached(where agrees: (NodeID) -> Bool) -> Bool {
         sets.allSatisfy { set in set.count(where: agrees) >= Self.majority(of: set.count) }
     }
 
@@ -18,13 +17,13 @@ public struct VoterQuorum: Sendable {
     package func isReached(without missing: [NodeID]) -> Bool { isReached { !missing.contains($0) } }
 
     /// Whether a quorum can no longer be reached, given the voters that have refused.
-    public func isLost(where refuses: (NodeID) -> Bool) -> Bool {
+    package func isLost(where refuses: (NodeID) -> Bool) -> Bool {
         sets.contains { set in set.count - set.count(where: refuses) < Self.majority(of: set.count) }
     }
 
     /// Returns the greatest value that a quorum has reached: the lowest, over all sets, of the value that a majority
     /// has reached.
-    public func agreed<Value: Comparable>(_ value: (NodeID) -> Value) -> Value {
+    package func agreed<Value: Comparable>(_ value: (NodeID) -> Value) -> Value {
         var least: Value?
         for set in sets {
             // Each step calls this several times, so it must not allocate memory.

@@ -11,7 +11,7 @@ public struct CopyStatus: Sendable, Hashable {
     /// for them until they are near the end of the log.
     public var catchingUp: [NodeID]
 
-    public init(holders: [NodeID], usualCount: Int, absent: [NodeID] = [], catchingUp: [NodeID] = []) {
+    package init(holders: [NodeID], usualCount: Int, absent: [NodeID] = [], catchingUp: [NodeID] = []) {
         self.holders = holders
         self.usualCount = usualCount
         self.absent = absent

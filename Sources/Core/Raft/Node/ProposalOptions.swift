@@ -15,15 +15,19 @@ public struct ProposalOptions: Sendable {
     /// Which command of a session it is, so that it is applied once however often it is proposed; nil for none. See
     /// ``SessionNumbers``. If the outcome is unknown, propose the same command with the same request again, here or on the
     /// next leader: every attempt returns the output of the one that was applied.
-    public var session: SessionRequest?
+    package var session: SessionRequest?
     /// What becomes of the command at a node that does not lead.
     public var forwarding: Forwarding
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.
     public var trace: TraceContext?
 
-    public init(
-        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest? = nil, forwarding: Forwarding = .never
+    public init(timeout: Duration? = nil, term: Term? = nil, forwarding: Forwarding = .never) {
+        self.init(timeout: timeout, term: term, session: nil, forwarding: forwarding)
+    }
+
+    package init(
+        timeout: Duration? = nil, term: Term? = nil, session: SessionRequest?, forwarding: Forwarding = .never
     ) {
         self.timeout = timeout
         self.term = term

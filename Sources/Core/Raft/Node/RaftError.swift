@@ -347,7 +347,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
 public struct LeaderHint: Hashable, Sendable {
     public let id: NodeID
     public let address: String?
-    public init(id: NodeID, address: String?) {
+    package init(id: NodeID, address: String?) {
         self.id = id
         self.address = address
     }

@@ -254,7 +254,7 @@ extension RaftNode {
 
         /// Like ``perform(_:blocking:forced:ifUnchangedSince:timeout:)``, with a completion handler. `completion` is
         /// called once, on any thread.
-        public func perform(
+        package func perform(
             _ request: MembershipRequest, blocking: Bool = false, forced: Bool = false,
             ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<Void, RaftError>) -> Void

@@ -12,9 +12,8 @@ extension RaftNode {
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/cancelled``: the command may have been applied; see
     ///     ``RaftError/outcome``.
     ///   - For a timeout, ``RaftError/Code/deadlineExceeded``. For a term, ``RaftError/Code/leaderChanged``. For forwarding,
-    ///     ``RaftError/Code/notAuthorized``. For a session, ``RaftError/Code/sessionExpired`` and
-    ///     ``RaftError/Code/replyDropped``: this attempt was not applied, but an earlier one may have been.
-    ///   - ``RaftError/Code/invalidConfiguration`` for a session or forwarding, if the output cannot be encoded.
+    ///     ``RaftError/Code/notAuthorized``, and ``RaftError/Code/replyDropped`` if the output is too large.
+    ///   - ``RaftError/Code/invalidConfiguration`` for forwarding, if the output cannot be encoded.
     @discardableResult
     public func propose(
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions()
@@ -41,7 +40,7 @@ extension RaftNode {
     /// an earlier one was refused.
     ///
     /// The timeout in `options` is for all commands together. If a leader refuses one command because of the term, it
-    /// also refuses all that follow. With a session or forwarding, all fail with
+    /// also refuses all that follow. With forwarding, all fail with
     /// ``RaftError/Code/invalidConfiguration``.
     @inlinable
     public func propose(

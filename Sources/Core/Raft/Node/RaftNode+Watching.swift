@@ -51,7 +51,7 @@ extension RaftNode {
     /// - Parameters:
     ///   - text: What was loaded, or why it was rejected.
     ///   - isUsed: Whether the new certificates are in use.
-    public func announceCertificates(_ text: String, isUsed: Bool) {
+    package func announceCertificates(_ text: String, isUsed: Bool) {
         handle.notify(.certificates(text, isUsed: isUsed))
     }
 
@@ -137,7 +137,7 @@ extension RaftNode {
     /// `entry` holds the configuration; see ``NodeStatus/configurationID`` and ``Membership/currentID``.
     /// - Throws: ``RaftError/Code/membershipChanged`` if the configuration can no longer be committed, because another
     ///   leader has overwritten its entry. Otherwise the same errors as ``until(within:_:)``.
-    public func untilCommitted(configuration entry: LogID, within timeout: Duration? = nil) async throws(RaftError) {
+    package func untilCommitted(configuration entry: LogID, within timeout: Duration? = nil) async throws(RaftError) {
         try await until(within: timeout) { status in
             guard status.commitIndex >= entry.index else { return false }
             guard status.configurationID.index > entry.index || status.configurationID == entry else {

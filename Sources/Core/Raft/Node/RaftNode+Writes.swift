@@ -47,7 +47,7 @@ extension RaftNode {
     }
 
     /// Like ``untilDurable(inZones:timeout:)``, with a completion handler. `completion` is called once, on any thread.
-    public func untilDurable(
+    package func untilDurable(
         inZones count: Int, timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
     ) {

@@ -185,7 +185,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     }
 
     /// Like ``start()``, with a completion handler. `completion` is called once, on one of the node's loops.
-    public func start(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
+    package func start(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         supervisor.start(initialConfiguration: bootstrap, completion)
     }
 
@@ -211,7 +211,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
 
     /// Why the node serves no clients at the moment; nil once it has caught up. See
     /// ``Configuration/refusesReadsUntilCaughtUp``.
-    public var unavailableReason: String? { settings.environment.isWitness ? nil : gate.reason }
+    package var unavailableReason: String? { settings.environment.isWitness ? nil : gate.reason }
 
     /// Ends the node as if its process had been killed: nothing is closed, and callers get no answer. Call it only
     /// after the node's loops have ended.
@@ -251,7 +251,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     }
 
     /// Like ``triggerSnapshot(timeout:)``, with a completion handler.
-    public func triggerSnapshot(completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
+    package func triggerSnapshot(completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
         let call = PendingSnapshot(completion)
         offer(.admin(.triggerSnapshot(call)), call)
     }
@@ -262,14 +262,14 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// - Throws: ``RaftError/Code/notLeader``, also if leadership is lost meanwhile; ``RaftError/Code/snapshotFailed``,
     ///   ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``, ``RaftError/Code/deadlineExceeded``.
     @discardableResult
-    public func pushSnapshot(
+    package func pushSnapshot(
         to peer: NodeID? = nil, timeout: Duration? = nil
     ) async throws(RaftError) -> SnapshotManifest {
         try await administer(timeout, { PendingSnapshot($0) }, { .admin(.pushSnapshot(to: peer, $0)) })
     }
 
     /// Like ``pushSnapshot(to:timeout:)``, with a completion handler.
-    public func pushSnapshot(
+    package func pushSnapshot(
         to peer: NodeID? = nil, completion: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void
     ) {
         let call = PendingSnapshot(completion)
@@ -299,7 +299,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     }
 
     /// Like ``stop()``, with a completion handler.
-    public func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
+    package func stop(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(completion)
         openCalls.close(within: handle.timing(settings).electionTimeout.upperBound, on: loop) { [self] in
             afterLastSnapshot { [mailbox, supervisor] in
@@ -349,7 +349,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         }
 
         /// Like ``transfer(to:)``, with a completion handler. `completion` is called once, on any thread.
-        public func transfer(
+        package func transfer(
             to target: NodeID? = nil, completion: @escaping @Sendable (Result<Void, RaftError>) -> Void
         ) {
             let call = PendingCompletion(completion)
@@ -385,7 +385,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     }
 
     /// Begins to stop the node like ``stop()``, without waiting for it.
-    public func beginGracefulShutdown() { stop { _ in } }
+    package func beginGracefulShutdown() { stop { _ in } }
 
     /// Waits until everything is closed. With a slot, also returns when the task is cancelled.
     fileprivate func untilClosed(_ slot: PendingCallSlot?) async {

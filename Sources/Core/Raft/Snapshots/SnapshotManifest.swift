@@ -20,18 +20,18 @@ public struct SnapshotManifest: Hashable, Sendable {
     /// The newest configuration at or before ``last``.
     public var configuration: ClusterConfiguration
     /// The entry that holds ``configuration``.
-    public var configurationID: LogID
+    package var configurationID: LogID
     /// The checksum of the cluster's first entry; see ``Hello/bootstrap``.
-    public var bootstrap: UInt64?
+    package var bootstrap: UInt64?
     /// The number of bytes in the snapshot.
     public var byteCount: UInt64
     /// The CRC-32C of these bytes.
     public var checksum: UInt32
     /// The number of bytes, at the beginning, that hold the client sessions. The rest is the state of the state
     /// machine.
-    public var sessionBytes: UInt64
+    package var sessionBytes: UInt64
 
-    public init(
+    package init(
         id: SnapshotID, last: LogID, configuration: ClusterConfiguration, configurationID: LogID, bootstrap: UInt64?,
         byteCount: UInt64, checksum: UInt32, sessionBytes: UInt64 = 0
     ) {

@@ -30,7 +30,7 @@ public struct SnapshotContents {
     /// - Parameters:
     ///   - reader: The snapshot to read.
     ///   - pieceBytes: The maximum number of bytes that ``next()`` returns.
-    public init(_ reader: any SnapshotReader, pieceBytes: Int = 1 << 20) {
+    package init(_ reader: any SnapshotReader, pieceBytes: Int = 1 << 20) {
         self.reader = reader
         self.pieceBytes = pieceBytes
     }

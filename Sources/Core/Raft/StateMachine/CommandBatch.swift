@@ -18,7 +18,7 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// ones were applied before.
     ///
     /// - Parameter entries: Not empty, in order and without gaps.
-    public init(_ entries: [EntryBatch]) { self.init(entries, applying: []) }
+    package init(_ entries: [EntryBatch]) { self.init(entries, applying: []) }
 
     /// - Parameter failure: Records the command at which the run threw an error.
     init(

@@ -1,32 +1,32 @@
 /// Identifies a replication stream. Ids never repeat within a process and start at a random number, so that a reply to
 /// an earlier stream can be recognized (D10, R19).
-public struct StreamID: Hashable, Sendable, RawRepresentable, CustomStringConvertible {
-    public let rawValue: UInt64
-    public init(rawValue: UInt64) { self.rawValue = rawValue }
-    public var description: String { String(rawValue, radix: 16) }
+package struct StreamID: Hashable, Sendable, RawRepresentable, CustomStringConvertible {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    package var description: String { String(rawValue, radix: 16) }
 }
 
 /// The RequestVote message (Figure 2), also used for pre-votes (dissertation §9.6).
 public struct VoteRequest: Hashable, Sendable {
     /// Whether the candidate asks if it would get a vote, or requests the vote.
-    public enum Phase: UInt8, Sendable {
+    package enum Phase: UInt8, Sendable {
         /// Asks "Would you vote for me?". Changes nothing on either node.
         case preVote = 0
         case vote = 1
     }
     /// Whether this is a pre-vote or a real one.
-    public var phase: Phase
+    package var phase: Phase
     /// The term in which the candidate runs. In a pre-vote this is the next term, which no receiver adopts.
-    public var term: Term
-    public var candidate: NodeID
+    package var term: Term
+    package var candidate: NodeID
     /// The last entry of the candidate's log.
-    public var lastLog: LogID
+    package var lastLog: LogID
     /// The candidate's voting round. The reply repeats it.
-    public var round: UInt64
+    package var round: UInt64
     /// Whether the leader asked for this election (dissertation §3.10). The voter must then not refuse because it has
     /// heard from a leader.
-    public var isTransfer: Bool
-    public init(
+    package var isTransfer: Bool
+    package init(
         phase: Phase, term: Term, candidate: NodeID, lastLog: LogID, round: UInt64, isTransfer: Bool = false
     ) {
         self.phase = phase
@@ -41,15 +41,15 @@ public struct VoteRequest: Hashable, Sendable {
 /// The reply to a ``VoteRequest``.
 public struct VoteReply: Hashable, Sendable {
     /// The phase of the request.
-    public var phase: VoteRequest.Phase
+    package var phase: VoteRequest.Phase
     /// The round of the request. Replies to an earlier round do not count.
-    public var round: UInt64
+    package var round: UInt64
     /// The voter's term. In a *granted* pre-vote, the term of the request.
-    public var term: Term
-    public var isGranted: Bool
+    package var term: Term
+    package var isGranted: Bool
     /// The sender's wall clock in nanoseconds since 1970; 0 if it does not tell.
     package var wallClock: Int64 = 0
-    public init(phase: VoteRequest.Phase, round: UInt64, term: Term, isGranted: Bool) {
+    package init(phase: VoteRequest.Phase, round: UInt64, term: Term, isGranted: Bool) {
         self.phase = phase
         self.round = round
         self.term = term
@@ -59,40 +59,40 @@ public struct VoteReply: Hashable, Sendable {
 
 /// The AppendEntries message (Figure 2). Heartbeats are separate: see ``HeartbeatRequest``.
 public struct AppendRequest: Hashable, Sendable {
-    public var term: Term
-    public var leader: NodeID
-    public var stream: StreamID
+    package var term: Term
+    package var leader: NodeID
+    package var stream: StreamID
     /// The number of this append in its stream. The reply repeats it, so that the leader can ignore outdated and
     /// duplicate replies.
-    public var sequence: UInt64
+    package var sequence: UInt64
     /// The entry directly before the first one in `entries`.
-    public var previous: LogID
-    public var leaderCommit: LogIndex
+    package var previous: LogID
+    package var leaderCommit: LogIndex
     /// The entries, in order and without gaps. Empty in a probe, which only checks `previous`.
-    public var entries: [EntryBatch]
+    package var entries: [EntryBatch]
     /// The receiver's neighbours that need the same entries. The receiver passes them on, so that they cross a long way
     /// only once.
-    public var relayTargets: [RelayTarget] = []
+    package var relayTargets: [RelayTarget] = []
     /// The member that passes this message on; nil if it comes from the leader itself. The reply goes to the leader.
-    public var relay: NodeID?
+    package var relay: NodeID?
     /// Those of the entries whose commands are traced.
-    public var traced: [TracedEntry] = []
+    package var traced: [TracedEntry] = []
     /// Whether the way to the receiver is so long that compressing the entries saves time. Not sent.
     package var isLongWay = false
 
     /// A member that gets the same entries, with its own stream and sequence number.
-    public struct RelayTarget: Hashable, Sendable {
-        public var node: NodeID
-        public var stream: StreamID
-        public var sequence: UInt64
-        public init(node: NodeID, stream: StreamID, sequence: UInt64) {
+    package struct RelayTarget: Hashable, Sendable {
+        package var node: NodeID
+        package var stream: StreamID
+        package var sequence: UInt64
+        package init(node: NodeID, stream: StreamID, sequence: UInt64) {
             self.node = node
             self.stream = stream
             self.sequence = sequence
         }
     }
 
-    public init(
+    package init(
         term: Term, leader: NodeID, stream: StreamID, sequence: UInt64, previous: LogID, leaderCommit: LogIndex,
         entries: [EntryBatch]
     ) {
@@ -117,14 +117,14 @@ public struct AppendRequest: Hashable, Sendable {
         hasher.combine(previous)
     }
     /// The last entry up to which the follower's log equals the leader's once it has accepted this request.
-    public var last: LogID { entries.last?.last ?? previous }
-    public var byteCount: Int { entries.reduce(0) { $0 + $1.byteCount } }
+    package var last: LogID { entries.last?.last ?? previous }
+    package var byteCount: Int { entries.reduce(0) { $0 + $1.byteCount } }
 }
 
 /// The reply to an ``AppendRequest``.
 public struct AppendReply: Hashable, Sendable {
     /// What happened to the entries.
-    public enum Outcome: Hashable, Sendable {
+    package enum Outcome: Hashable, Sendable {
         /// Everything through this index is in the follower's log, equal to the leader's log, and durable.
         case accepted(through: LogIndex)
         /// The follower does not have the entry `previous`, whose index this repeats.
@@ -136,15 +136,15 @@ public struct AppendReply: Hashable, Sendable {
         case rejected
     }
     /// The follower's term after it has handled the request.
-    public var term: Term
+    package var term: Term
     /// The stream of the request.
-    public var stream: StreamID
+    package var stream: StreamID
     /// The sequence number of the request.
-    public var sequence: UInt64
-    public var outcome: Outcome
+    package var sequence: UInt64
+    package var outcome: Outcome
     /// Whether the sender can wait for the next append or heartbeat to learn that the accepted entries are committed.
     package var waivesNotice = false
-    public init(term: Term, stream: StreamID, sequence: UInt64, outcome: Outcome) {
+    package init(term: Term, stream: StreamID, sequence: UInt64, outcome: Outcome) {
         self.term = term
         self.stream = stream
         self.sequence = sequence
@@ -155,27 +155,27 @@ public struct AppendReply: Hashable, Sendable {
 /// Tells followers that the sender leads, so that they do not campaign. Carries the read round and the commit index,
 /// but never entries.
 public struct HeartbeatRequest: Hashable, Sendable {
-    public var term: Term
-    public var leader: NodeID
-    public var stream: StreamID
+    package var term: Term
+    package var leader: NodeID
+    package var stream: StreamID
     /// The newest round whose confirmation by a quorum reads are waiting for (dissertation §6.4).
-    public var round: UInt64
+    package var round: UInt64
     /// The index through which the receiver can safely commit: min(its matchIndex, the leader's commitIndex).
-    public var commit: LogIndex
+    package var commit: LogIndex
     /// The leader's full commitIndex. The receiver commits through it only if its log ends with an entry of `term`.
-    public var leaderCommit: LogIndex
+    package var leaderCommit: LogIndex
     /// The ``HeartbeatReply/mark`` that the leader had from the receiver when a round began which a quorum has
     /// confirmed since; 0 if there is no such round.
-    public var freshMark: UInt64
+    package var freshMark: UInt64
     /// The leader's commitIndex at the beginning of that round.
-    public var freshIndex: LogIndex
+    package var freshIndex: LogIndex
     /// What the members have stored. Empty in heartbeats that are sent for reads or commits.
     package var stored: [StoredIndex] = []
     /// A neighbour of the receiver that needs a snapshot, which the receiver sends for the distant leader. Repeated until
     /// the neighbour has it.
-    public var snapshotFor: Recipient?
+    package var snapshotFor: Recipient?
     /// Whether the leader looks for a successor that reaches enough zones; see ``HeartbeatReply/reached``.
-    public var asksWhoIsReached = false
+    package var asksWhoIsReached = false
     /// The links that are not known to work, of the leader and of the followers that it hears. Nil where
     /// links are not watched, and in heartbeats that are sent for reads or commits.
     package var missingLinks: [BrokenLink]?
@@ -185,20 +185,20 @@ public struct HeartbeatRequest: Hashable, Sendable {
     package var outvoted: StateDigest?
 
     /// A member that needs a snapshot.
-    public struct Recipient: Hashable, Sendable {
-        public var node: NodeID
+    package struct Recipient: Hashable, Sendable {
+        package var node: NodeID
         /// The leader's replication stream to that member.
-        public var stream: StreamID
+        package var stream: StreamID
         /// The snapshot must end at this entry or later, because the leader's log begins after it.
-        public var least: LogIndex
-        public init(node: NodeID, stream: StreamID, least: LogIndex) {
+        package var least: LogIndex
+        package init(node: NodeID, stream: StreamID, least: LogIndex) {
             self.node = node
             self.stream = stream
             self.least = least
         }
     }
 
-    public init(
+    package init(
         term: Term, leader: NodeID, stream: StreamID, round: UInt64, commit: LogIndex, leaderCommit: LogIndex,
         freshMark: UInt64 = 0, freshIndex: LogIndex = 0
     ) {
@@ -216,15 +216,15 @@ public struct HeartbeatRequest: Hashable, Sendable {
 /// The reply to a ``HeartbeatRequest``. Says nothing about the log. It waits for the disk only if the heartbeat brought
 /// a new term.
 public struct HeartbeatReply: Hashable, Sendable {
-    public var term: Term
-    public var stream: StreamID
-    public var round: UInt64
+    package var term: Term
+    package var stream: StreamID
+    package var round: UInt64
     /// Whether the request was from an old term; see `term`.
-    public var isRejected: Bool
+    package var isRejected: Bool
     /// A token that tells the follower when it sent this reply. It has no meaning for other nodes; 0 if there is none.
-    public var mark: UInt64
+    package var mark: UInt64
     /// Whether the log has no room for more entries, or soon will have none. Another member should then lead.
-    public var isFull: Bool
+    package var isFull: Bool
     /// Whether the sender's program waits after a trap, or hangs. It stores entries, but another member should lead.
     package var isTrapped = false
     /// Whether the sender wants no entries until it has applied more of those that it has.
@@ -236,15 +236,15 @@ public struct HeartbeatReply: Hashable, Sendable {
     /// A learner's ``StateBudget/capacity``; 0 if it has none.
     package var capacity: UInt64 = 0
     /// The newest digest of the sender's state, or nil if it has none.
-    public var digest: StateDigest?
+    package var digest: StateDigest?
     /// The sender's zone, as long as its configuration has none for it. On a host, also while that has another one.
-    public var zone: String?
+    package var zone: String?
     /// Whether the leader's entries may come through a relay in the sender's zone.
-    public var acceptsRelayed: Bool
+    package var acceptsRelayed: Bool
     /// Whether the sender is a witness.
-    public var isWitness = false
+    package var isWitness = false
     /// The members that the sender reaches, itself among them. Empty unless the heartbeat has asked for that.
-    public var reached: [NodeID] = []
+    package var reached: [NodeID] = []
     /// The sender's ``MemberLinks/missing``. Nil unless it watches its links, and the heartbeat has told of the others.
     package var missingPeers: [NodeID]?
     /// The sender's round trips. They accompany ``missingPeers``.
@@ -259,7 +259,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var wallClock: Int64 = 0
     /// Set if the sender's state is outvoted: it asks for a snapshot that includes this entry.
     package var neededState: LogIndex?
-    public init(
+    package init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
         digest: StateDigest? = nil, zone: String? = nil, acceptsRelayed: Bool = false
     ) {
@@ -278,12 +278,12 @@ public struct HeartbeatReply: Hashable, Sendable {
 /// Tells a voter to start an election at once, without a pre-vote (dissertation §3.10). The voter obeys only if it is
 /// in this term, follows this leader and has this entry. There is no reply; the vote requests that follow serve as one.
 public struct TimeoutNowRequest: Hashable, Sendable {
-    public var term: Term
-    public var leader: NodeID
-    public var lastLog: LogID
+    package var term: Term
+    package var leader: NodeID
+    package var lastLog: LogID
     /// Whether an operator or a program has asked for this transfer.
     package var isRequested = false
-    public init(term: Term, leader: NodeID, lastLog: LogID) {
+    package init(term: Term, leader: NodeID, lastLog: LogID) {
         self.term = term
         self.leader = leader
         self.lastLog = lastLog
@@ -294,15 +294,15 @@ public struct TimeoutNowRequest: Hashable, Sendable {
 /// §6.4). Any member can ask the leader that it follows. The leader replies only after a quorum has confirmed it since
 /// the reads began. The request itself is the asker's confirmation.
 public struct ReadIndexRequest: Hashable, Sendable {
-    public var term: Term
-    public var asker: NodeID
+    package var term: Term
+    package var asker: NodeID
     /// The id of the request. The reply repeats it.
-    public var id: UInt64
+    package var id: UInt64
     /// Whether the leader's lease is sufficient, because all waiting reads rely on clocks anyway.
-    public var mayUseLease: Bool
+    package var mayUseLease: Bool
     /// The asker's incarnation. Without it, the request confirms nothing.
     package var incarnation: Incarnation?
-    public init(term: Term, asker: NodeID, id: UInt64, mayUseLease: Bool = false) {
+    package init(term: Term, asker: NodeID, id: UInt64, mayUseLease: Bool = false) {
         self.term = term
         self.asker = asker
         self.id = id
@@ -313,13 +313,13 @@ public struct ReadIndexRequest: Hashable, Sendable {
 /// The reply to a ``ReadIndexRequest``.
 public struct ReadIndexReply: Hashable, Sendable {
     /// The leader's term.
-    public var term: Term
+    package var term: Term
     /// The id of the request.
-    public var id: UInt64
+    package var id: UInt64
     /// An index that covers every write acknowledged before the request. Nil if this node does not lead in the term of
     /// the request.
-    public var index: LogIndex?
-    public init(term: Term, id: UInt64, index: LogIndex?) {
+    package var index: LogIndex?
+    package init(term: Term, id: UInt64, index: LogIndex?) {
         self.term = term
         self.id = id
         self.index = index
@@ -329,22 +329,22 @@ public struct ReadIndexReply: Hashable, Sendable {
 /// One piece of a snapshot (InstallSnapshot, Figure 13), for a peer whose next entry the leader has purged. Every piece
 /// identifies its snapshot, because any of them can arrive first.
 public struct SnapshotRequest: Hashable, Sendable {
-    public var term: Term
-    public var leader: NodeID
+    package var term: Term
+    package var leader: NodeID
     /// The replication stream that the snapshot transfer replaces.
-    public var stream: StreamID
-    public var manifest: SnapshotManifest
+    package var stream: StreamID
+    package var manifest: SnapshotManifest
     /// The offset of ``bytes`` in the snapshot.
-    public var offset: UInt64
+    package var offset: UInt64
     /// The CRC-32C of ``bytes``.
-    public var checksum: UInt32
+    package var checksum: UInt32
     /// Part of the snapshot. Empty only if the snapshot is.
-    public var bytes: [UInt8]
+    package var bytes: [UInt8]
     /// The member that sends its own snapshot for the leader; nil if the leader sends it.
-    public var relay: NodeID?
+    package var relay: NodeID?
     /// Whether compressing the bytes saves time. Not sent.
     package var isLongWay = false
-    public init(
+    package init(
         term: Term, leader: NodeID, stream: StreamID, manifest: SnapshotManifest, offset: UInt64, checksum: UInt32,
         bytes: [UInt8]
     ) {
@@ -357,15 +357,15 @@ public struct SnapshotRequest: Hashable, Sendable {
         self.bytes = bytes
     }
     /// Whether the bytes match the checksum.
-    public var isIntact: Bool { SnapshotChecksum.of(bytes[...]) == checksum }
+    package var isIntact: Bool { SnapshotChecksum.of(bytes[...]) == checksum }
     /// The offset of the next piece.
-    public var end: UInt64 { offset.addingReportingOverflow(UInt64(bytes.count)).partialValue }
+    package var end: UInt64 { offset.addingReportingOverflow(UInt64(bytes.count)).partialValue }
 }
 
 /// The reply to a ``SnapshotRequest``.
 public struct SnapshotReply: Hashable, Sendable {
     /// What happened to the piece.
-    public enum Outcome: Hashable, Sendable {
+    package enum Outcome: Hashable, Sendable {
         /// The bytes before this offset are written. Continue from there.
         case received(through: UInt64)
         /// Nothing more is needed: the receiver has everything through this index, committed and durable.
@@ -376,12 +376,12 @@ public struct SnapshotReply: Hashable, Sendable {
         case rejected
     }
     /// The member's term after it has handled the request.
-    public var term: Term
+    package var term: Term
     /// The stream of the request.
-    public var stream: StreamID
-    public var snapshot: SnapshotID
-    public var outcome: Outcome
-    public init(term: Term, stream: StreamID, snapshot: SnapshotID, outcome: Outcome) {
+    package var stream: StreamID
+    package var snapshot: SnapshotID
+    package var outcome: Outcome
+    package init(term: Term, stream: StreamID, snapshot: SnapshotID, outcome: Outcome) {
         self.term = term
         self.stream = stream
         self.snapshot = snapshot
@@ -393,7 +393,7 @@ public struct SnapshotReply: Hashable, Sendable {
 /// no term and no entry: for the leader it is an ordinary proposal.
 public struct ForwardRequest: Hashable, Sendable {
     /// The kind of the payload.
-    public enum Kind: UInt8, Sendable {
+    package enum Kind: UInt8, Sendable {
         case command = 0
         /// A command in a client session.
         case sessionCommand = 1
@@ -401,26 +401,26 @@ public struct ForwardRequest: Hashable, Sendable {
         case session = 2
     }
     /// The member that forwards the write.
-    public var sender: NodeID
+    package var sender: NodeID
     /// The id of this write at the sender. The reply repeats it.
-    public var id: UInt64
-    public var kind: Kind
+    package var id: UInt64
+    package var kind: Kind
     /// The only term in which the leader may accept the write; nil for any term.
-    public var onlyInTerm: Term?
+    package var onlyInTerm: Term?
     /// How long the caller was still willing to wait when this was sent; nil if there is no limit.
-    public var timeout: Duration?
+    package var timeout: Duration?
     /// The client that the sender serves; nil for the program in which the sender runs. Only a member can set this.
-    public var caller: ForwardedCaller?
+    package var caller: ForwardedCaller?
     /// The span in which the sender forwards the write, if it is traced.
-    public var trace: TraceContext?
-    public var payload: [UInt8]
+    package var trace: TraceContext?
+    package var payload: [UInt8]
     /// Set if `payload` holds several commands, back to back: where each one ends. Their ids count up from `id`, and they
     /// may be answered in several replies. Only for a link with ``Hello/takesForwardedBatches``.
     package var ends: [Int]?
     /// Whether the reply must name the entry that has applied the command. Only for a single command.
     package var wantsEntry = false
 
-    public init(
+    package init(
         sender: NodeID, id: UInt64, kind: Kind, onlyInTerm: Term? = nil, timeout: Duration? = nil,
         caller: ForwardedCaller? = nil, payload: [UInt8]
     ) {
@@ -437,17 +437,17 @@ public struct ForwardRequest: Hashable, Sendable {
 /// The reply to a ``ForwardRequest``.
 public struct ForwardReply: Hashable, Sendable {
     /// The id of the request.
-    public var id: UInt64
+    package var id: UInt64
     /// The command's output, as encoded by its state machine, or the number of a session. On failure, the error that
     /// the caller would have received from the replying node.
-    public var result: Result<[UInt8], RaftError>
+    package var result: Result<[UInt8], RaftError>
     /// Set if `result` holds the outputs of several commands, back to back: where each one ends. Their ids count up from
     /// `id`.
     package var ends: [Int]?
     /// The entry that has applied the command, if the request has asked for it.
     package var entry: LogID?
 
-    public init(id: UInt64, result: Result<[UInt8], RaftError>) {
+    package init(id: UInt64, result: Result<[UInt8], RaftError>) {
         self.id = id
         self.result = result
     }
@@ -465,7 +465,7 @@ public enum PeerRequest: Hashable, Sendable {
     indirect case forward(ForwardRequest)
 
     /// The sender's term. In a pre-vote, the next term. 0 for requests without a term.
-    public var term: Term {
+    package var term: Term {
         switch self {
         case .vote(let request): request.term
         case .append(let request): request.term
@@ -500,7 +500,7 @@ public enum PeerReply: Hashable, Sendable {
     indirect case forward(ForwardReply)
 
     /// The sender's term. In a granted pre-vote, the term of the request. 0 for replies without a term.
-    public var term: Term {
+    package var term: Term {
         switch self {
         case .vote(let reply): reply.term
         case .append(let reply): reply.term

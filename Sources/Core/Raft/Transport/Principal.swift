@@ -34,7 +34,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The maximum length of cluster and name in bytes.
-    public static let maximumNameBytes = 63
+    package static let maximumNameBytes = 63
 
     /// Parses `raft://<cluster>/<role>/<name>`, strictly: no case folding, no percent-decoding, nothing before or
     /// after. Cluster and name are 1 to 63 of `A-Z a-z 0-9 . _ -`; a peer's name is its id: decimal, above zero,

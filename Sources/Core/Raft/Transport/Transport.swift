@@ -159,11 +159,11 @@ public struct Hello: Hashable, Sendable {
     public var incarnation: Incarnation
     /// The cluster generation id: the checksum of the cluster's first entry, or nil if the node has no entry yet. It
     /// keeps apart two clusters that have the same name but were bootstrapped separately.
-    public var bootstrap: UInt64?
+    package var bootstrap: UInt64?
     /// The id of the newest configuration in the node's log.
-    public var configuration: LogID
+    package var configuration: LogID
     /// The cluster history that the node's log belongs to. Nil if the log does not name one.
-    public var history: ClusterHistory?
+    package var history: ClusterHistory?
     /// What the node can read and apply.
     public var versions = SupportedVersions()
     /// Whether the node is a witness. A leader must know that before it counts anything that the node acknowledges.
@@ -174,7 +174,7 @@ public struct Hello: Hashable, Sendable {
     /// because it must carry several replies to such a request.
     package var takesForwardedBatches = false
 
-    public init(
+    package init(
         cluster: String, node: NodeID, incarnation: Incarnation, bootstrap: UInt64?, configuration: LogID,
         history: ClusterHistory? = nil
     ) {

@@ -16,7 +16,7 @@ public final class DataDirectory: Sendable {
     }
 
     /// What a path holds.
-    public enum Contents: Hashable, Sendable {
+    package enum Contents: Hashable, Sendable {
         /// Nothing, or a directory whose creation was cut short by a crash.
         case empty
         /// A data directory.
@@ -28,7 +28,7 @@ public final class DataDirectory: Sendable {
     /// The path of the directory.
     public let path: String
     /// The cluster, node and incarnation that the directory belongs to.
-    public let identity: Identity
+    package let identity: Identity
     /// Whether this call created the directory.
     public let isNew: Bool
     /// Counts the steps of writing and verifying snapshots, from 1. All groups of a host share it, because their snapshots
@@ -41,7 +41,7 @@ public final class DataDirectory: Sendable {
     var votePath: String { path + "/vote" }
 
     /// Returns the total size of the log's segment files in bytes. Opens each of them.
-    public func logBytes() throws(RaftError) -> Int {
+    package func logBytes() throws(RaftError) -> Int {
         var bytes = 0
         for name in try fileSystem.list(logPath) where Segment.number(in: name) != nil {
             let file = try fileSystem.open(logPath + "/" + name, .read)
@@ -65,7 +65,7 @@ public final class DataDirectory: Sendable {
     /// Reports what a path holds, and changes nothing.
     ///
     /// - Throws: `.corrupt` or `.wrongDirectory` when the identity file cannot be read; `.storage`.
-    public static func contents(of path: String, fileSystem: any StorageFileSystem = POSIXFileSystem())
+    package static func contents(of path: String, fileSystem: any StorageFileSystem = POSIXFileSystem())
         throws(RaftError)
         -> Contents
     {
@@ -121,8 +121,13 @@ public final class DataDirectory: Sendable {
     ///   by another process, is not a data directory, or, with ``Mode/existing``, is empty. `.corrupt` when its
     ///   identity file is damaged or lost. `.invalidConfiguration` for an invalid path, cluster name or node id. `.storage`.
     public static func open(
-        _ path: String, cluster: String, node: NodeID, mode: Mode,
-        fileSystem: any StorageFileSystem = POSIXFileSystem(),
+        _ path: String, cluster: String, node: NodeID, mode: Mode, using generator: inout some RandomNumberGenerator
+    ) throws(RaftError) -> DataDirectory {
+        try open(path, cluster: cluster, node: node, mode: mode, fileSystem: POSIXFileSystem(), using: &generator)
+    }
+
+    package static func open(
+        _ path: String, cluster: String, node: NodeID, mode: Mode, fileSystem: any StorageFileSystem,
         using generator: inout some RandomNumberGenerator
     ) throws(RaftError) -> DataDirectory {
         try checkNames(path, cluster: cluster, node: node)

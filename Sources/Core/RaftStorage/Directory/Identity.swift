@@ -1,12 +1,12 @@
-public import Raft
+package import Raft
 
 /// The cluster, node and incarnation that a data directory belongs to. Written once, when the directory is created.
-public struct Identity: Hashable, Sendable {
-    public let cluster: String
-    public let node: NodeID
-    public let incarnation: Incarnation
+package struct Identity: Hashable, Sendable {
+    package let cluster: String
+    package let node: NodeID
+    package let incarnation: Incarnation
 
-    public init(cluster: String, node: NodeID, incarnation: Incarnation) {
+    package init(cluster: String, node: NodeID, incarnation: Incarnation) {
         self.cluster = cluster
         self.node = node
         self.incarnation = incarnation

@@ -1,4 +1,4 @@
-public import Raft
+package import Raft
 
 /// The entries that an operator chose to skip (`Configuration.skippedEntries`). They are stored next to the log in
 /// one small text file, which is always replaced as a whole.
@@ -57,14 +57,14 @@ extension DataDirectory {
     /// A member that is added later needs no such list: it gets a snapshot in place of the skipped entry.
     ///
     /// - Throws: `.corrupt`, `.storage`.
-    public func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
+    package func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
 }
 
 extension OfflineLog {
     /// Returns the entries that the node skips.
     ///
     /// - Throws: `.corrupt`, `.storage`.
-    public func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
+    package func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
 
     /// Makes the state machine of this node skip an entry from its next start on. Do the same on every member before
     /// you start it. The change is durable when this returns.
@@ -75,7 +75,7 @@ extension OfflineLog {
     /// - Returns: the skipped entry.
     /// - Throws: `RaftError.Code.invalidConfiguration` for an entry that this log does not hold, or that this member
     ///   has already applied: the members' states would differ if others skipped it. `.corrupt`, `.storage`.
-    public func skip(_ id: LogID, applied: LogIndex? = nil) throws(RaftError) -> Entry {
+    package func skip(_ id: LogID, applied: LogIndex? = nil) throws(RaftError) -> Entry {
         try identity.checkIsOfNode(path, advice: "Name the group, as in `raft log skip --group NAME`.")
         if let damage { throw damage }
         var seen = applied ?? 0

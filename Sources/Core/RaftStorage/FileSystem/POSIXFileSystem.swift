@@ -1,14 +1,14 @@
-public import Raft
+package import Raft
 internal import RaftPlatform
 
 /// The operating system's files. Directories are created for their owner alone (0700), and so are files (0600).
-public struct POSIXFileSystem: StorageFileSystem {
+package struct POSIXFileSystem: StorageFileSystem {
     private let base = WorkingDirectory()
 
     /// Relative paths begin at the present working directory, even if the program changes that later.
-    public init() {}
+    package init() {}
 
-    public var processID: Int { Int(getpid()) }
+    package var processID: Int { Int(getpid()) }
 
     /// This process's limit of open files; nil when the system does not report it.
     ///
@@ -18,7 +18,7 @@ public struct POSIXFileSystem: StorageFileSystem {
         return count > 0 ? Int(count) : nil
     }
 
-    public func kind(of path: String) throws(RaftError) -> FileKind? {
+    package func kind(of path: String) throws(RaftError) -> FileKind? {
         var status = stat()
         guard lstat(base.resolve(path), &status) == 0 else {
             if errno == ENOENT { return nil }
@@ -35,7 +35,7 @@ public struct POSIXFileSystem: StorageFileSystem {
         }
     }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
+    package func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let flags =
             switch mode {
             case .read: O_RDONLY
@@ -54,7 +54,7 @@ public struct POSIXFileSystem: StorageFileSystem {
         }
     }
 
-    public func rename(_ path: String, to newPath: String) throws(RaftError) {
+    package func rename(_ path: String, to newPath: String) throws(RaftError) {
         guard renameFile(base.resolve(path), base.resolve(newPath)) == 0 else {
             throw failed("rename", "\(path) to \(newPath)")
         }
@@ -62,13 +62,13 @@ public struct POSIXFileSystem: StorageFileSystem {
 
     /// Calls `unlink`. The removal is durable once the directory is synced. The space of a large file is freed in
     /// steps, so that syncs at the same time need not wait; this makes the call slightly slower.
-    public func remove(_ path: String) throws(RaftError) {
+    package func remove(_ path: String) throws(RaftError) {
         guard raft_remove(base.resolve(path)) == 0 || (errno == EISDIR && rmdir(base.resolve(path)) == 0) else {
             throw failed("remove", path)
         }
     }
 
-    public func list(_ directory: String) throws(RaftError) -> [String] {
+    package func list(_ directory: String) throws(RaftError) -> [String] {
         let descriptor = try descriptor(of: directory, O_RDONLY | O_DIRECTORY)
         guard let stream = fdopendir(descriptor) else {
             let code = errno
@@ -90,12 +90,12 @@ public struct POSIXFileSystem: StorageFileSystem {
         }
     }
 
-    public func makeDirectory(_ path: String) throws(RaftError) {
+    package func makeDirectory(_ path: String) throws(RaftError) {
         guard mkdir(base.resolve(path), 0o700) == 0 else { throw failed("make directory", path) }
     }
 
     /// Syncs the directory, which makes created, removed and renamed files in it durable.
-    public func syncDirectory(_ path: String) throws(RaftError) {
+    package func syncDirectory(_ path: String) throws(RaftError) {
         let descriptor = try descriptor(of: path, O_RDONLY | O_DIRECTORY)
         defer { _ = closeFile(descriptor) }
         while raft_sync(descriptor) != 0 {

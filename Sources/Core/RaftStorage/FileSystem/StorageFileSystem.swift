@@ -1,7 +1,7 @@
-public import Raft
+package import Raft
 
 /// How a file is opened.
-public enum OpenMode: Hashable, Sendable {
+package enum OpenMode: Hashable, Sendable {
     /// Reads an existing file.
     case read
     /// Reads and writes an existing file.
@@ -13,7 +13,7 @@ public enum OpenMode: Hashable, Sendable {
 }
 
 /// What a path names.
-public enum FileKind: Hashable, Sendable {
+package enum FileKind: Hashable, Sendable {
     case file
     case directory
     /// A device, a socket, or anything else that does not belong in a data directory.
@@ -28,7 +28,7 @@ public enum FileKind: Hashable, Sendable {
 ///
 /// Every error has the code `.storage`, or `.outOfSpace` when only free space is missing, and names the operation, the
 /// path and the system's reason.
-public protocol StorageFileSystem: Sendable {
+package protocol StorageFileSystem: Sendable {
     /// Returns what `path` names, or nil when it does not exist.
     func kind(of path: String) throws(RaftError) -> FileKind?
     func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile
@@ -47,7 +47,7 @@ public protocol StorageFileSystem: Sendable {
 }
 
 /// One open file. Safe to use from several threads at once, except for ``close()``.
-public protocol StorageFile: AnyObject, Sendable {
+package protocol StorageFile: AnyObject, Sendable {
     var path: String { get }
     /// Reads into `buffer`, beginning at `offset`.
     ///
@@ -82,10 +82,10 @@ extension StorageFile {
     /// Asks that the next reads before `end` come from the disk.
     func dropCache(upTo end: Int) { (self as? any CachedFile)?.evict(upTo: end) }
 
-    public func writeBack(_ range: Range<Int>) throws(RaftError) {}
+    package func writeBack(_ range: Range<Int>) throws(RaftError) {}
 
     /// Returns the bytes of `range`: fewer when the file ends before it.
-    public func bytes(_ range: Range<Int>) throws(RaftError) -> [UInt8] {
+    package func bytes(_ range: Range<Int>) throws(RaftError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: range.count)
         var failure: RaftError?
         let count = bytes.withUnsafeMutableBytes { buffer -> Int in
@@ -102,7 +102,7 @@ extension StorageFile {
     }
 
     /// Writes all of `bytes` at `offset`.
-    public func write(_ bytes: [UInt8], at offset: Int) throws(RaftError) {
+    package func write(_ bytes: [UInt8], at offset: Int) throws(RaftError) {
         var failure: RaftError?
         bytes.withUnsafeBytes { buffer in
             do throws(RaftError) { try write(buffer, at: offset) } catch { failure = error }

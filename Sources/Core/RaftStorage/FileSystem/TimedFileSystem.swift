@@ -1,27 +1,27 @@
-public import Raft
+package import Raft
 
 /// A file system that reports the duration of each sync of the log, which every write waits for.
-public struct TimedFileSystem: StorageFileSystem {
+package struct TimedFileSystem: StorageFileSystem {
     private let base: any StorageFileSystem
     private let onSync: @Sendable (Duration) -> Void
 
     /// `onSync` is called after each sync of a log segment, on the thread that synced; it must not block.
-    public init(_ base: any StorageFileSystem, onSync: @escaping @Sendable (Duration) -> Void) {
+    package init(_ base: any StorageFileSystem, onSync: @escaping @Sendable (Duration) -> Void) {
         self.base = base
         self.onSync = onSync
     }
 
-    public var processID: Int { base.processID }
-    public func kind(of path: String) throws(RaftError) -> FileKind? { try base.kind(of: path) }
-    public func rename(_ path: String, to newPath: String) throws(RaftError) { try base.rename(path, to: newPath) }
+    package var processID: Int { base.processID }
+    package func kind(of path: String) throws(RaftError) -> FileKind? { try base.kind(of: path) }
+    package func rename(_ path: String, to newPath: String) throws(RaftError) { try base.rename(path, to: newPath) }
     /// Forwards to the underlying file system: the removal is durable once the directory is synced.
-    public func remove(_ path: String) throws(RaftError) { try base.remove(path) }
-    public func list(_ directory: String) throws(RaftError) -> [String] { try base.list(directory) }
-    public func makeDirectory(_ path: String) throws(RaftError) { try base.makeDirectory(path) }
+    package func remove(_ path: String) throws(RaftError) { try base.remove(path) }
+    package func list(_ directory: String) throws(RaftError) -> [String] { try base.list(directory) }
+    package func makeDirectory(_ path: String) throws(RaftError) { try base.makeDirectory(path) }
     /// Forwards to the underlying file system. Not timed: a segment's name is durable before entries are written to it.
-    public func syncDirectory(_ path: String) throws(RaftError) { try base.syncDirectory(path) }
+    package func syncDirectory(_ path: String) throws(RaftError) { try base.syncDirectory(path) }
 
-    public func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
+    package func open(_ path: String, _ mode: OpenMode) throws(RaftError) -> any StorageFile {
         let file = try base.open(path, mode)
         let name = String(path[(path.lastIndex(of: "/").map { path.index(after: $0) } ?? path.startIndex)...])
         // A segment that is being created in advance has another name, and no write waits for it.

@@ -1,11 +1,11 @@
-public import Raft
+package import Raft
 
 /// A check of the data directory of a stopped node: reads everything and verifies its checksums. Changes nothing.
 ///
 /// The state machine's own files are not checked. `raft log verify` adds those of the key-value state.
-public struct DirectoryCheck: Sendable {
+package struct DirectoryCheck: Sendable {
     /// Whether a node can start on the directory.
-    public enum State: String, Sendable {
+    package enum State: String, Sendable {
         case whole
         /// The next start repairs it; nothing is lost.
         case repairable
@@ -14,27 +14,27 @@ public struct DirectoryCheck: Sendable {
     }
 
     /// The result for one part of the directory.
-    public struct Finding: Hashable, Sendable {
+    package struct Finding: Hashable, Sendable {
         /// `term and vote`, `peers`, `log` or `snapshot`; on a host also `group`.
-        public let part: String
-        public let path: String
-        public let state: State
+        package let part: String
+        package let path: String
+        package let state: State
         /// What the part holds, or what is wrong with it and what to do.
-        public let text: String
+        package let text: String
     }
 
     /// The cluster, node and incarnation that the directory belongs to.
-    public let identity: Identity
+    package let identity: Identity
     /// The results, in the order in which the parts were checked.
-    public private(set) var findings: [Finding] = []
+    package private(set) var findings: [Finding] = []
 
     /// Whether nothing is damaged.
-    public var isWhole: Bool { !findings.contains { $0.state == .damaged } }
+    package var isWhole: Bool { !findings.contains { $0.state == .damaged } }
 
     /// `progress` is called from time to time with the last index read so far and the last index of the log.
     /// - Throws: `.wrongDirectory`, `.corrupt` and `.storage` as ``OfflineLog/init(_:fileSystem:)``, when the directory
     ///   cannot be checked at all.
-    public init(
+    package init(
         _ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem(),
         progress: (_ index: LogIndex, _ last: LogIndex) -> Void = { _, _ in }
     ) throws(RaftError) {

@@ -1,10 +1,10 @@
-public import Raft
+package import Raft
 
 /// The data directory of a stopped node, opened read-only. It is locked, so that the node cannot start meanwhile.
-public final class OfflineDirectory: Sendable {
-    public let path: String
+package final class OfflineDirectory: Sendable {
+    package let path: String
     /// What the directory's data says about its cluster.
-    public let survivor: Survivor
+    package let survivor: Survivor
     let recovered: RecoveredLog
     /// Newest first.
     private let snapshots: [(file: String, manifest: SnapshotManifest)]
@@ -15,7 +15,7 @@ public final class OfflineDirectory: Sendable {
 
     /// - Throws: `.wrongDirectory` when the path is not a data directory, has a newer format or is in use; `.corrupt`
     ///   when anything in it is damaged; `.storage`.
-    public convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
+    package convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         try self.init(path, group: nil, fileSystem: fileSystem)
     }
 
@@ -108,7 +108,7 @@ public final class OfflineDirectory: Sendable {
     }
 
     /// Releases the directory's lock.
-    public func close() { log.close() }
+    package func close() { log.close() }
 
     deinit { log.close() }
 

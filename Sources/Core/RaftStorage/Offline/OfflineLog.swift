@@ -1,28 +1,28 @@
-public import Raft
+package import Raft
 
 /// The log of a stopped node, opened read-only. Its directory is locked, so that the node cannot start meanwhile.
-public final class OfflineLog: LogStore {
+package final class OfflineLog: LogStore {
     /// The path of the data directory.
-    public let path: String
-    public let identity: Identity
+    package let path: String
+    package let identity: Identity
     /// The number of segment files.
-    public let segmentCount: Int
+    package let segmentCount: Int
     /// The entry before the first one; `.zero` when the log still has its first entry.
-    public let purged: LogID
+    package let purged: LogID
     /// The last entry that can be read, or ``purged`` when there is none.
-    public let last: LogID
+    package let last: LogID
     /// The position of a write that a crash cut short, if there is one. It was never acknowledged, and the next start
     /// skips it.
-    public let torn: (path: String, offset: Int)?
+    package let torn: (path: String, offset: Int)?
     /// The first damage in this log, if there is any. Entries before it can still be read.
-    public let damage: RaftError?
+    package let damage: RaftError?
     private let recovery: LogRecovery
     let fileSystem: any StorageFileSystem
     private let lock: DirectoryLock
 
     /// - Throws: `.wrongDirectory` when `path` is not a data directory, has a newer format, or is in use; `.corrupt`
     ///   when its identity file is damaged; `.storage`.
-    public convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
+    package convenience init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         try self.init(path, passesCoveredDamage: false, fileSystem: fileSystem)
     }
 
@@ -64,7 +64,7 @@ public final class OfflineLog: LogStore {
     /// Returns what a start would find.
     ///
     /// - Throws: the error with which a start would fail: ``damage``, or that of the vote file.
-    public func open() throws(RaftError) -> RecoveredLog {
+    package func open() throws(RaftError) -> RecoveredLog {
         if let damage { throw damage }
         return recovered(
             with: try VoteFile.inspect(path + "/vote", incarnation: identity.incarnation, fileSystem: fileSystem).state)
@@ -99,13 +99,13 @@ public final class OfflineLog: LogStore {
     }
 
     /// - Throws: `.storage`, always: this log is read-only.
-    public func write(_ operations: [LogOperation]) throws {
+    package func write(_ operations: [LogOperation]) throws {
         throw RaftError(.storage, "this log is only read")
     }
 
     /// - Throws: `.storage` when the log lacks an entry of the range, or the disk fails; `.corrupt`, with file and
     ///   offset.
-    public func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
+    package func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {
         let extents = recovery.index.extents(from: first, through: last, maximumBytes: maximumBytes)
         guard !extents.isEmpty else {
             throw RaftError(.storage, "entries \(first) through \(last) are not all in the log")
@@ -113,10 +113,10 @@ public final class OfflineLog: LogStore {
         return try ExtentReader.read(extents, from: first, through: last, maximumBytes: maximumBytes)
     }
 
-    public var shortage: RaftError? { nil }
+    package var shortage: RaftError? { nil }
 
     /// Releases the directory's lock.
-    public func close() { lock.release() }
+    package func close() { lock.release() }
 
     deinit { lock.release() }
 }

@@ -1,4 +1,4 @@
-public import Raft
+package import Raft
 
 /// A recovery from the permanent loss of a quorum: makes the plan and carries it out. See `RecoveryPlan`.
 ///
@@ -12,8 +12,8 @@ public import Raft
 ///
 /// **A recovery through the public interface always supersedes the old cluster.** For a drill, use `raft recover apply
 /// --drill`.
-public final class OfflineRecovery: Sendable {
-    public let plan: RecoveryPlan
+package final class OfflineRecovery: Sendable {
+    package let plan: RecoveryPlan
     package let succession: Succession?
     private let sources: RecoverySources
 
@@ -31,7 +31,7 @@ public final class OfflineRecovery: Sendable {
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)`` and
     ///   `RecoveryPlan.init(of:comparing:address:incarnation:mark:)`. `.wrongDirectory` if the generation in `data` was
     ///   superseded, or was already recovered from.
-    public convenience init(
+    package convenience init(
         data: String, comparing others: [String] = [], address: String? = nil,
         fileSystem: any StorageFileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
@@ -88,7 +88,7 @@ public final class OfflineRecovery: Sendable {
     ///     so far.
     /// - Throws: `.wrongDirectory` when `path` is not free; `.corrupt`, `.storage`, `.stateMachine`, `.snapshotFailed`.
     ///   After an error, continue as after a crash.
-    public func apply<Machine: StateMachine>(
+    package func apply<Machine: StateMachine>(
         into path: String, settings: Configuration, machine: () throws -> sending Machine,
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
     ) throws(RaftError) {
@@ -141,7 +141,7 @@ public final class OfflineRecovery: Sendable {
     }
 
     /// The progress of a recovery.
-    public enum Progress: Hashable, Sendable {
+    package enum Progress: Hashable, Sendable {
         /// Entries through this one have been read and are being applied.
         case applying(LogIndex, of: LogIndex)
         /// This many bytes of state have been written.
@@ -152,7 +152,7 @@ public final class OfflineRecovery: Sendable {
     ///
     /// - Returns: whether `path` holds the result of a recovery from `data`.
     /// - Throws: as ``OfflineDirectory/init(_:fileSystem:)``.
-    public static func finish(
+    package static func finish(
         data: String, into path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> Bool {
         try finish(data: data, into: path, isDrill: false, fileSystem: fileSystem)
@@ -212,7 +212,7 @@ public final class OfflineRecovery: Sendable {
     }
 
     /// Releases the locks of all directories.
-    public func close() { sources.close() }
+    package func close() { sources.close() }
 }
 
 /// Writes a snapshot, and commits it with a rewritten manifest.

@@ -1,11 +1,11 @@
-public import Raft
+package import Raft
 
 /// Creates the data directory of one member of a new cluster from a saved snapshot: see `RestorePlan`.
 ///
 /// The file is only read. The directory becomes a data directory only once everything in it is durable. After a crash,
 /// the same call starts over.
-public final class OfflineRestore: Sendable {
-    public let plan: RestorePlan
+package final class OfflineRestore: Sendable {
+    package let plan: RestorePlan
     package let succession: Succession
     private let source: SavedSnapshot
     private let fileSystem: any StorageFileSystem
@@ -16,7 +16,7 @@ public final class OfflineRestore: Sendable {
     /// `generator` is the random source for the new incarnation.
     /// - Throws: as ``SavedSnapshot/init(_:fileSystem:)`` and
     ///   `RestorePlan.init(of:cluster:node:members:incarnation:attempt:)`.
-    public convenience init(
+    package convenience init(
         _ file: String, cluster: String, node: NodeID, members: ClusterConfiguration, attempt: UInt64 = 1,
         fileSystem: any StorageFileSystem = POSIXFileSystem(), using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
@@ -44,7 +44,7 @@ public final class OfflineRestore: Sendable {
     }
 
     /// The progress of a restore.
-    public enum Progress: Hashable, Sendable {
+    package enum Progress: Hashable, Sendable {
         /// The state machine has loaded this many bytes, to check that it accepts the snapshot.
         case checking(UInt64, of: UInt64)
         /// This many bytes have been written.
@@ -61,7 +61,7 @@ public final class OfflineRestore: Sendable {
     /// - Throws: `.wrongDirectory` when `path` is not free; `.corrupt` when the file is damaged or belongs to a
     ///   different state machine; `.invalidConfiguration`, `.storage`, `.stateMachine`. After an error there is no new
     ///   data directory.
-    public func apply<Machine: StateMachine>(
+    package func apply<Machine: StateMachine>(
         into path: String, machine: () throws -> sending Machine,
         progress: @escaping @Sendable (Progress) -> Void = { _ in }
     ) throws(RaftError) {

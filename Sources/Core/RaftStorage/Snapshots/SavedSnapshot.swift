@@ -1,14 +1,14 @@
-public import Raft
+package import Raft
 
 /// A backup: a snapshot in a file outside any data directory. The bytes are those of a snapshot in a data directory, so
 /// a copy of such a file works too. The file's name does not matter.
-public final class SavedSnapshot: Sendable {
-    public let path: String
-    public let reader: any SnapshotReader
+package final class SavedSnapshot: Sendable {
+    package let path: String
+    package let reader: any SnapshotReader
     private let file: SnapshotFileReader
 
     /// What the snapshot contains.
-    public var manifest: SnapshotManifest { reader.manifest }
+    package var manifest: SnapshotManifest { reader.manifest }
 
     package var label: BackupLabel? { file.label }
 
@@ -17,7 +17,7 @@ public final class SavedSnapshot: Sendable {
 
     /// - Throws: `.corrupt` when the file is not a snapshot or is incomplete; `.storage`. The state's checksums are
     ///   verified only when it is read.
-    public init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
+    package init(_ path: String, fileSystem: any StorageFileSystem = POSIXFileSystem()) throws(RaftError) {
         switch try fileSystem.kind(of: path) {
         case nil: throw RaftError(.storage, "there is no file \(path); name one that `raft snapshot save` wrote")
         case .file: break
@@ -39,7 +39,7 @@ public final class SavedSnapshot: Sendable {
     /// Reads the whole snapshot and verifies its checksums.
     ///
     /// - Throws: `.corrupt` unless every byte is as it was written; `.storage`.
-    public func verify() throws(RaftError) {
+    package func verify() throws(RaftError) {
         do { try reader.verify() } catch { throw RaftError(error, or: .storage) }
         _ = try revocations()
     }
@@ -55,7 +55,7 @@ public final class SavedSnapshot: Sendable {
     /// With `replacing`, an existing file is replaced once the new one is complete.
     /// - Throws: `.storage` when `path` already exists, when its directory does not, or when another process is writing
     ///   the same file.
-    public static func write(
+    package static func write(
         _ path: String, replacing: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> any SnapshotWriter {
         try write(path, replacing: replacing, label: nil, fileSystem: fileSystem)
@@ -98,7 +98,7 @@ public final class SavedSnapshot: Sendable {
     /// The receiver finds out whether the snapshot is complete by reading it as a ``SavedSnapshot``.
     ///
     /// - Parameter write: takes the next bytes. The writer throws its errors.
-    public static func write(
+    package static func write(
         _ write: @escaping @Sendable ([UInt8]) throws(RaftError) -> Void
     ) throws(RaftError) -> any SnapshotWriter {
         try Self.write(label: nil, write)

@@ -195,7 +195,7 @@ extension SnapshotDirectory {
     /// With `verifies`, it also reads every byte and verifies its checksum.
     /// - Returns: for each file its manifest, or the error that makes it unusable.
     /// - Throws: `.wrongDirectory` when the path is not a data directory; `.storage` when it cannot be read.
-    public static func inspect(
+    package static func inspect(
         _ directory: String, verifies: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem()
     ) throws(RaftError) -> [(path: String, manifest: Result<SnapshotManifest, RaftError>)] {
         let path = withoutTrailingSlashes(directory) + "/snapshots"

@@ -1,5 +1,5 @@
 public import NIOCore
-public import Raft
+package import Raft
 public import RaftKeyValueModel
 public import RaftTransport
 
@@ -49,7 +49,7 @@ public final class KeyValueClient: ClusterAdministration {
     ///
     /// Does nothing without `RaftClientOptions.usesSessions`, or before the first write. If a session has expired, the next
     /// write registers a new one.
-    public func keepSessionsAlive(timeout: Duration? = nil) async throws(RaftClientError) {
+    package func keepSessionsAlive(timeout: Duration? = nil) async throws(RaftClientError) {
         try await router.keepSessionsAlive(timeout: timeout)
     }
 
@@ -169,7 +169,7 @@ public final class KeyValueClient: ClusterAdministration {
     // connection, where it must not block or compute for long. If the call had to be repeated, it runs on any thread.
 
     /// Does the same as ``put(_:_:timeout:)-([UInt8],_,_)``, without a task.
-    public func put(
+    package func put(
         _ key: [UInt8], _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<PutResult, RaftClientError>) -> Void
     ) {
@@ -185,7 +185,7 @@ public final class KeyValueClient: ClusterAdministration {
     }
 
     /// Does the same as ``compareAndSwap(_:expecting:_:timeout:)-([UInt8],_,_,_)``, without a task.
-    public func compareAndSwap(
+    package func compareAndSwap(
         _ key: [UInt8], expecting expectation: KeyExpectation, _ value: [UInt8], timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<SwapResult, RaftClientError>) -> Void
     ) {
@@ -202,7 +202,7 @@ public final class KeyValueClient: ClusterAdministration {
     }
 
     /// Does the same as ``get(_:_:timeout:)-([UInt8],_,_)``, without a task.
-    public func get(
+    package func get(
         _ key: [UInt8], _ consistency: Consistency = .linearizable, timeout: Duration? = nil,
         completion: @escaping @Sendable (Result<KeyValue?, RaftClientError>) -> Void
     ) {
@@ -257,7 +257,7 @@ public final class KeyValueClient: ClusterAdministration {
 
 extension SnapshotDownload {
     /// Reads a snapshot on the connections of a key-value client.
-    public init(_ client: KeyValueClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {
+    package init(_ client: KeyValueClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {
         self.init(client.admin, of: endpoint, id, timeout: timeout)
     }
 }

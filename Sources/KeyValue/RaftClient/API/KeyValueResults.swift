@@ -4,7 +4,7 @@ public struct PutResult: Hashable, Sendable {
     public let revision: UInt64
     /// The previous revision of the key; nil if it was absent.
     public let previousRevision: UInt64?
-    public init(revision: UInt64, previousRevision: UInt64?) {
+    package init(revision: UInt64, previousRevision: UInt64?) {
         self.revision = revision
         self.previousRevision = previousRevision
     }
@@ -16,7 +16,7 @@ public struct DeleteResult: Hashable, Sendable {
     public let revision: UInt64?
     /// The previous revision of the key; nil if it was absent.
     public let previousRevision: UInt64?
-    public init(revision: UInt64?, previousRevision: UInt64?) {
+    package init(revision: UInt64?, previousRevision: UInt64?) {
         self.revision = revision
         self.previousRevision = previousRevision
     }
@@ -29,7 +29,7 @@ public struct SwapResult: Hashable, Sendable {
     /// The previous revision of the key; nil if it was absent.
     public let previousRevision: UInt64?
     public var isSwapped: Bool { revision != nil }
-    public init(revision: UInt64?, previousRevision: UInt64?) {
+    package init(revision: UInt64?, previousRevision: UInt64?) {
         self.revision = revision
         self.previousRevision = previousRevision
     }
@@ -53,7 +53,7 @@ public struct RangeDeletion: Hashable, Sendable {
     public let count: UInt64
     /// The deleted keys and their values, if requested; otherwise empty.
     public let previous: [KeyValue]
-    public init(revision: UInt64?, count: UInt64, previous: [KeyValue]) {
+    package init(revision: UInt64?, count: UInt64, previous: [KeyValue]) {
         self.revision = revision
         self.count = count
         self.previous = previous

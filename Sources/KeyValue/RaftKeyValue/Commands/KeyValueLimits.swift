@@ -1,4 +1,4 @@
-public import RaftKeyValueModel
+package import RaftKeyValueModel
 
 /// The limits of the key-value state.
 ///
@@ -12,7 +12,7 @@ public enum KeyValueLimits {
     public static let maximumLongKeyBytes = 8192
     /// A server's default for the maximum size of a value, in bytes (1.5 MiB, as in etcd). Only the server checks it;
     /// replicas apply every committed command.
-    public static let defaultMaximumValueBytes = 1_572_864
+    package static let defaultMaximumValueBytes = 1_572_864
     /// The maximum number of keys in one read of a range.
     public static let maximumRangeCount = 10_000
     /// The approximate maximum size of the keys and values in one read of a range.
@@ -38,7 +38,7 @@ public enum KeyValueLimits {
         "the transaction would replace more than \(maximumReplacedBytes) bytes, and nothing was done; make it smaller"
 
     /// Returns the reason why a key is invalid, or nil if it is valid.
-    public static func refusal(key: [UInt8]) -> String? { refusal(key: key, maximumBytes: maximumKeyBytes) }
+    package static func refusal(key: [UInt8]) -> String? { refusal(key: key, maximumBytes: maximumKeyBytes) }
 
     /// Returns the reason why a key is invalid, although it may be a long one; nil if it is valid.
     package static func refusal(longKey key: [UInt8]) -> String? {
@@ -54,7 +54,7 @@ public enum KeyValueLimits {
     }
 
     /// Returns the reason why a transaction is invalid regardless of the state, or nil if it is valid.
-    public static func refusal(_ transaction: KeyValueTransaction) -> String? {
+    package static func refusal(_ transaction: KeyValueTransaction) -> String? {
         if let nested = transaction.nested { return refusal(nested) }
         for comparison in transaction.comparisons {
             if let reason = refusal(key: comparison.key) { return "in a comparison: \(reason)" }
@@ -63,7 +63,7 @@ public enum KeyValueLimits {
     }
 
     /// Returns the reason why the time of a lease is invalid, or nil if it is valid.
-    public static func refusal(leaseMilliseconds milliseconds: UInt64) -> String? {
+    package static func refusal(leaseMilliseconds milliseconds: UInt64) -> String? {
         leaseMilliseconds.contains(milliseconds)
             ? nil
             : "a lease of \(milliseconds) ms; it lives from \(leaseMilliseconds.lowerBound) ms to \(leaseMilliseconds.upperBound) ms"

@@ -127,9 +127,9 @@ extension KeyValueMachine {
     public func leaseMilliseconds(_ id: UInt64) throws -> UInt64? { try reader().leaseMilliseconds(id) }
 
     /// Returns the approximate size of the history on disk, with the states that its changes have replaced.
-    public func historyBytes() throws -> Int { try opened().head.historyBytes }
+    package func historyBytes() throws -> Int { try opened().head.historyBytes }
 
-    /// Executes a transaction that only reads (see `KeyValueTransaction.isReadOnly`). The result is the same as if it
+    /// Executes a transaction that only reads. The result is the same as if it
     /// were applied as a command.
     ///
     /// - Throws: `RaftError` with the code `invalidConfiguration` if the transaction writes.

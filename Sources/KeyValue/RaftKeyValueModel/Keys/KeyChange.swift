@@ -12,7 +12,7 @@ public struct KeyChange: Hashable, Sendable {
     /// The state of the key before the change, if the reader of the history asked for it; nil if the key was absent.
     public var previous: KeyValue?
 
-    public init(revision: UInt64, ordinal: UInt32, key: [UInt8], entry: KeyValue?) {
+    package init(revision: UInt64, ordinal: UInt32, key: [UInt8], entry: KeyValue?) {
         self.revision = revision
         self.ordinal = ordinal
         self.key = key
@@ -186,7 +186,7 @@ public struct ChangePage: Hashable, Sendable {
     public var position: ChangePosition
     /// Whether the page reaches the end of the history.
     public var isComplete: Bool
-    public init(changes: [KeyChange], position: ChangePosition, isComplete: Bool) {
+    package init(changes: [KeyChange], position: ChangePosition, isComplete: Bool) {
         self.changes = changes
         self.position = position
         self.isComplete = isComplete

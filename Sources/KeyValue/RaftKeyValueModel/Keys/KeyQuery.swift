@@ -52,7 +52,7 @@ public struct KeyQuery: Hashable, Sendable {
     }
 
     /// Whether the result is simply the first entries of the range. Then it can be continued after its last key.
-    public var isInKeyOrder: Bool { order == Order() && revisions == nil && created == nil }
+    package var isInKeyOrder: Bool { order == Order() && revisions == nil && created == nil }
 }
 
 /// The result of a ``KeyQuery``.
@@ -70,7 +70,7 @@ public struct KeyQueryResult: Hashable, Sendable {
     public var current: UInt64
 
     /// `current` defaults to `revision`.
-    public init(entries: [KeyValue], hasMore: Bool, count: UInt64? = nil, revision: UInt64, current: UInt64? = nil) {
+    package init(entries: [KeyValue], hasMore: Bool, count: UInt64? = nil, revision: UInt64, current: UInt64? = nil) {
         self.entries = entries
         self.hasMore = hasMore
         self.count = count

@@ -23,7 +23,7 @@ public struct KeyRange: Hashable, Sendable {
     public init(key: [UInt8]) { self.init(from: key, upTo: key + [0]) }
 
     /// The key, if the range can contain only one; otherwise nil.
-    public var onlyKey: [UInt8]? {
+    package var onlyKey: [UInt8]? {
         guard let upTo, upTo.count == from.count + 1, upTo.last == 0, upTo.starts(with: from) else { return nil }
         return from
     }
@@ -52,7 +52,7 @@ public struct KeyValue: Hashable, Sendable {
     package static let maximumRevision: UInt64 = 1 << 52
 
     /// `created` defaults to `revision`. `version` counts how often the key has been set since it was created.
-    public init(
+    package init(
         key: [UInt8], value: [UInt8], revision: UInt64, created: UInt64? = nil, version: UInt64 = 1,
         lease: UInt64? = nil
     ) {
@@ -72,7 +72,7 @@ public struct KeyValuePage: Hashable, Sendable {
     /// Whether the range has more entries after the last one, because a limit was reached. To continue, start from the
     /// last key with a zero byte appended.
     public var hasMore: Bool
-    public init(entries: [KeyValue], hasMore: Bool) {
+    package init(entries: [KeyValue], hasMore: Bool) {
         self.entries = entries
         self.hasMore = hasMore
     }

@@ -6,7 +6,7 @@ public struct LeaseSummary: Hashable, Sendable {
     public var milliseconds: UInt64
     /// The number of keys attached to the lease.
     public var keyCount: UInt64
-    public init(id: UInt64, milliseconds: UInt64, keyCount: UInt64) {
+    package init(id: UInt64, milliseconds: UInt64, keyCount: UInt64) {
         self.id = id
         self.milliseconds = milliseconds
         self.keyCount = keyCount
@@ -23,7 +23,7 @@ public struct LeaseStatus: Hashable, Sendable {
     public var leftMilliseconds: UInt64
     /// The keys that are attached to the lease, in order, if they were requested.
     public var keys: [[UInt8]]
-    public init(id: UInt64, milliseconds: UInt64, leftMilliseconds: UInt64, keys: [[UInt8]] = []) {
+    package init(id: UInt64, milliseconds: UInt64, leftMilliseconds: UInt64, keys: [[UInt8]] = []) {
         self.id = id
         self.milliseconds = milliseconds
         self.leftMilliseconds = leftMilliseconds

@@ -90,14 +90,14 @@ public struct KeyValueTransaction: Hashable, Sendable {
         }
 
         /// Whether the operation only reads.
-        public var isRead: Bool {
+        package var isRead: Bool {
             if case .range = self { return true }
             return false
         }
     }
 
     /// Whether both lists only read, so that the transaction is a read and needs no log entry.
-    public var isReadOnly: Bool {
+    package var isReadOnly: Bool {
         nested?.isReadOnly ?? (then.allSatisfy(\.isRead) && otherwise.allSatisfy(\.isRead))
     }
 
@@ -118,7 +118,7 @@ public struct TransactionResult: Hashable, Sendable {
     package private(set) var nested: NestedTransactionResult?
     /// Another output of the server; the other properties mean nothing then.
     package var enclosure: Enclosure?
-    public init(succeeded: Bool, revision: UInt64?, results: [OperationResult]) {
+    package init(succeeded: Bool, revision: UInt64?, results: [OperationResult]) {
         self.succeeded = succeeded
         self.revision = revision
         self.results = results

@@ -118,7 +118,7 @@ public struct NestedTransaction: Hashable, Sendable {
         }
 
         /// Whether the step only reads.
-        public var isRead: Bool {
+        package var isRead: Bool {
             switch kind {
             case .read: true
             case .transaction(let inner): inner.isReadOnly
@@ -128,7 +128,7 @@ public struct NestedTransaction: Hashable, Sendable {
     }
 
     /// Whether no step changes anything, so that the transaction is a read and needs no log entry.
-    public var isReadOnly: Bool { then.allSatisfy(\.isRead) && otherwise.allSatisfy(\.isRead) }
+    package var isReadOnly: Bool { then.allSatisfy(\.isRead) && otherwise.allSatisfy(\.isRead) }
 
     /// The earliest past revision that a step reads; nil if all read the current state.
     package var earliestRevision: UInt64? {
@@ -163,7 +163,7 @@ public struct NestedTransactionResult: Hashable, Sendable {
     public var revision: UInt64
     /// The results of the executed steps, in order.
     public var results: [StepResult]
-    public init(succeeded: Bool, revision: UInt64, results: [StepResult]) {
+    package init(succeeded: Bool, revision: UInt64, results: [StepResult]) {
         self.succeeded = succeeded
         self.revision = revision
         self.results = results
@@ -179,7 +179,7 @@ public struct NestedTransactionResult: Hashable, Sendable {
         public var found: KeyQueryResult?
         /// The result of an inner transaction.
         public var transaction: NestedTransactionResult?
-        public init(
+        package init(
             previous: [KeyValue] = [], deletedCount: UInt64 = 0, found: KeyQueryResult? = nil,
             transaction: NestedTransactionResult? = nil
         ) {

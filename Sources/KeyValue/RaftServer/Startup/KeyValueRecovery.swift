@@ -1,15 +1,15 @@
-public import Raft
+package import Raft
 internal import RaftKeyValue
-public import RaftStorage
+package import RaftStorage
 internal import RaftTransport
 
 /// Recovers the data directory of a key-value node, or creates one from a saved snapshot.
-public enum KeyValueRecovery {
+package enum KeyValueRecovery {
     /// Applies a recovery. The state is rebuilt in a temporary directory inside the new one.
     ///
     /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
     /// - Throws: the errors of `OfflineRecovery.apply(into:settings:machine:progress:)`.
-    public static func apply(
+    package static func apply(
         _ recovery: OfflineRecovery, into path: String,
         progress: @escaping @Sendable (OfflineRecovery.Progress) -> Void = { _ in }
     ) throws(RaftError) {
@@ -36,7 +36,7 @@ public enum KeyValueRecovery {
     ///
     /// `path` becomes the data directory, and must not exist or be empty. `progress` is called from time to time.
     /// - Throws: the errors of `OfflineRestore.apply(into:machine:progress:)`.
-    public static func apply(
+    package static func apply(
         _ restore: OfflineRestore, into path: String,
         progress: @escaping @Sendable (OfflineRestore.Progress) -> Void = { _ in }
     ) throws(RaftError) {

@@ -258,7 +258,7 @@ public final class NodeService: Sendable {
     }
 
     /// Whether the node stops because its key-value state is damaged. Start it again: it then rebuilds the state.
-    public var hasDamagedState: Bool { damage.error != nil }
+    package var hasDamagedState: Bool { damage.error != nil }
 
     /// Reloads the certificate, key, authorities and revocation lists. This also happens automatically when the files
     /// change. The result is in the log and in the status.

@@ -21,7 +21,7 @@ public struct MemberStatus: Hashable, Sendable {
         public var isWitness = false
         /// Whether the learner replaces a silent voter of its zone.
         public var isStandby = false
-        public init(
+        package init(
             id: NodeID, address: String, isVoter: Bool, incarnation: Incarnation? = nil,
             preference: LeadershipPreference = .ordinary, isPromotedWhenReady: Bool = false
         ) {
@@ -53,7 +53,7 @@ public struct MemberStatus: Hashable, Sendable {
         public var incompatibility: String?
         /// Why the member does not catch up although it answers. Completes a sentence that begins with the node. Nil if it does.
         public var stall: String?
-        public init(
+        package init(
             id: NodeID, matchIndex: LogIndex, isReachable: Bool, heardBefore: Duration = .zero,
             steadyFor: Duration? = nil
         ) {
@@ -72,7 +72,7 @@ public struct MemberStatus: Hashable, Sendable {
         public let isTold: Bool
         /// The number of entries that the target is behind.
         public let lag: UInt64
-        public init(target: NodeID, isTold: Bool, lag: UInt64) {
+        package init(target: NodeID, isTold: Bool, lag: UInt64) {
             self.target = target
             self.isTold = isTold
             self.lag = lag
@@ -105,7 +105,7 @@ public struct MemberStatus: Hashable, Sendable {
         /// Whether it knows that one of those is revoked.
         package var isRevoked = false
 
-        public init(
+        package init(
             identity: String, notAfter: Int64, daysLeft: Int, authorityNotAfter: Int64, listNextUpdate: Int64? = nil,
             revokedCount: UInt64 = 0, reloadCount: UInt64 = 0, failureCount: UInt64 = 0, droppedCount: UInt64 = 0,
             problem: String? = nil
@@ -203,7 +203,7 @@ public struct MemberStatus: Hashable, Sendable {
     /// Set only by the leader of an application.
     package var application: ApplicationStatus?
 
-    public init(
+    package init(
         id: NodeID, cluster: String, role: String, term: Term, leader: LeaderHint?, last: LogID, commit: LogIndex,
         applied: LogIndex, snapshot: LogIndex, members: [Member], configuration: LogID = .zero, isJoint: Bool = false,
         isRemoved: Bool = false, peers: [Peer], failureTolerance: Int? = nil, transfer: Transfer? = nil,

@@ -13,7 +13,7 @@ public struct SessionList: Hashable, Sendable {
     /// The number of sessions that expired or were ended to make room, since the node started.
     public var expiredCount: Int
 
-    public init(
+    package init(
         sessions: [SessionSummary], applied: LogIndex, repeatedCount: Int, refusedCount: Int, expiredCount: Int
     ) {
         self.sessions = sessions

@@ -7,7 +7,7 @@ public struct SnapshotSummary: Hashable, Sendable {
     public let last: LogID
     /// The size of its state in bytes.
     public let byteCount: UInt64
-    public init(id: SnapshotID, last: LogID, byteCount: UInt64) {
+    package init(id: SnapshotID, last: LogID, byteCount: UInt64) {
         self.id = id
         self.last = last
         self.byteCount = byteCount
@@ -21,7 +21,7 @@ public struct SnapshotPiece: Hashable, Sendable {
     /// The position of the bytes in the state.
     public let offset: UInt64
     public let bytes: [UInt8]
-    public init(manifest: SnapshotManifest, offset: UInt64, bytes: [UInt8]) {
+    package init(manifest: SnapshotManifest, offset: UInt64, bytes: [UInt8]) {
         self.manifest = manifest
         self.offset = offset
         self.bytes = bytes

@@ -55,7 +55,7 @@ extension ClusterAdministration {
         }
     }
 
-    /// Reads one piece of a snapshot from one node. To read a whole snapshot, use ``SnapshotDownload``.
+    /// Reads one piece of a snapshot from one node. The next piece begins at this one's `end`.
     ///
     /// Needs a certificate of role `admin`. A witness refuses, because it holds no data.
     ///

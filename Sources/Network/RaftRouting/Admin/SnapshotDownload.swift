@@ -1,13 +1,13 @@
-public import Raft
+package import Raft
 internal import RaftTransport
 
 /// Reads one snapshot from one node, piece by piece, with as many calls and connections as necessary.
 ///
 /// It does not verify the content. The caller must check it against the checksum in the manifest.
-public struct SnapshotDownload {
+package struct SnapshotDownload {
     /// The address of the node. Other nodes have other snapshots.
-    public let endpoint: String
-    public let id: SnapshotID
+    package let endpoint: String
+    package let id: SnapshotID
     private let client: AdminClient
     private let timeout: Duration
     /// The manifest in the first piece. All pieces have the same one.
@@ -19,7 +19,7 @@ public struct SnapshotDownload {
     ///   - endpoint: the address of the node, as `host:port`.
     ///   - id: the id of a snapshot on that node, such as one from ``ClusterAdministration/triggerSnapshot(of:timeout:)``.
     ///   - timeout: the timeout for each piece; nil for that of the client.
-    public init(_ client: AdminClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {
+    package init(_ client: AdminClient, of endpoint: String, _ id: SnapshotID, timeout: Duration? = nil) {
         self.client = client
         self.endpoint = endpoint
         self.id = id
@@ -32,7 +32,7 @@ public struct SnapshotDownload {
     ///   it: start again with another one. Also if this release cannot read its manifest.
     ///   ``RaftClientError/Code/unavailable`` if the node did not answer within the
     ///   timeout: this method may be called again.
-    public mutating func next() async throws(RaftClientError) -> SnapshotPiece? {
+    package mutating func next() async throws(RaftClientError) -> SnapshotPiece? {
         var advanced = self
         guard let piece = try await advanced.nextEncoded() else { return nil }
         let decoded: SnapshotManifest

@@ -1,15 +1,15 @@
 internal import COpenSSL
-public import Raft
+package import Raft
 
 /// The contents of an authority's revocation list.
-public struct RevocationSummary: Hashable, Sendable {
-    public let issuer: String
+package struct RevocationSummary: Hashable, Sendable {
+    package let issuer: String
     /// The number of the list, which increases with each new list of an authority.
-    public let number: Int64
+    package let number: Int64
     /// The serial numbers of the revoked certificates, in hex.
-    public let serials: [String]
+    package let serials: [String]
     /// The time at which the list must be renewed, in seconds since 1970-01-01 UTC.
-    public let nextUpdate: Int64?
+    package let nextUpdate: Int64?
 
     init(_ list: RevocationList) {
         issuer = list.issuer
@@ -21,7 +21,7 @@ public struct RevocationSummary: Hashable, Sendable {
     /// Reads the revocation lists in a PEM or DER file.
     ///
     /// - Throws: `RaftError.Code.transport` when the file cannot be read or holds none.
-    public static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {
+    package static func inspect(_ file: String) throws(RaftError) -> [RevocationSummary] {
         try RevocationList.all(in: SecureFile.read(file, .list), path: file).map { RevocationSummary($0) }
     }
 }
@@ -36,7 +36,7 @@ extension CertificateAuthority {
     ///   - validity: how long the list is valid, from now on; above zero.
     /// - Throws: `RaftError.Code.transport` for a certificate that this authority did not issue, or a file that
     ///   cannot be used. Nothing is changed then.
-    public func revoke(
+    package func revoke(
         _ certificates: [String], in file: String, validity: Duration = .seconds(30 * 86_400)
     ) throws(RaftError) -> RevocationSummary {
         try revoke(certificates, serials: [], in: file, validity: validity)
@@ -115,7 +115,7 @@ extension CertificateAuthority {
     ///
     /// - Throws: `RaftError.Code.transport` when the old certificate has no identity, or a file cannot be used. Both
     ///   files are unchanged then, unless replacing the second one or the last sync failed, which the error states.
-    public func renew(
+    package func renew(
         certificate certificateFile: String, key keyFile: String, validity: Duration = .seconds(365 * 86_400)
     ) throws(RaftError) -> CertificateInfo {
         try renew(certificate: certificateFile, key: keyFile, validity: validity, hosts: nil) { _ in }

@@ -58,7 +58,7 @@ public final class CertificateAuthority: Sendable {
     }
 
     /// The authority's certificate in PEM format. Everyone who should trust the authority needs it.
-    public func certificatePEM() throws(RaftError) -> String { try CertificateBuilder.pem(certificate) }
+    package func certificatePEM() throws(RaftError) -> String { try CertificateBuilder.pem(certificate) }
 
     /// Writes certificate and key to new files. Neither file may exist yet; the key's mode is 0600.
     public func write(certificate certificateFile: String, key keyFile: String) throws(RaftError) {

@@ -1,32 +1,32 @@
 internal import COpenSSL
-public import Raft
+package import Raft
 
 /// Checks a certificate without a connection, by the same rules that connections apply.
-public struct CertificateCheck: Sendable {
+package struct CertificateCheck: Sendable {
     /// One rule, and how the certificate breaks it; nil if it complies.
-    public struct Finding: Hashable, Sendable {
-        public let rule: String
-        public let problem: String?
+    package struct Finding: Hashable, Sendable {
+        package let rule: String
+        package let problem: String?
     }
 
     /// The CA file of the node that the certificate is checked for.
-    public var ca: String
-    public var crl: String?
-    public var revocation: RevocationPolicy
-    public var cluster: String
+    package var ca: String
+    package var crl: String?
+    package var revocation: RevocationPolicy
+    package var cluster: String
     /// The purpose of the connection, and the roles that may use it.
-    public var purpose: Purpose
-    public var roles: Set<Role>
+    package var purpose: Purpose
+    package var roles: Set<Role>
     package var otherRoles: Set<CertificateRole> = []
     private var allRoles: Set<CertificateRole> { roles.adding(otherRoles) }
     /// The node that the certificate must belong to; nil for any.
-    public var node: NodeID?
+    package var node: NodeID?
     /// The path of the node's ``IdentityFile``, if it has one.
-    public var identities: String?
+    package var identities: String?
     /// Further lists, as PEM, that count like those in the CA file.
     package var keptLists: [UInt8] = []
 
-    public init(
+    package init(
         ca: String, crl: String? = nil, revocation: RevocationPolicy = .failClosed, cluster: String, purpose: Purpose,
         roles: Set<Role>, node: NodeID? = nil
     ) {
@@ -43,7 +43,7 @@ public struct CertificateCheck: Sendable {
     ///
     /// `key` is the file with the certificate's key, if that should be checked too.
     /// - Throws: `RaftError.Code.transport` when the CA file, the revocation lists or the rules cannot be read.
-    public func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
+    package func findings(_ certificate: String, key: String? = nil) throws(RaftError) -> [Finding] {
         var reading = TLSReading(files, readsPair: false)
         var revocations = RevocationSet()
         reading.merge(with: &revocations, and: keptLists)

@@ -1,23 +1,23 @@
-public import Raft
+package import Raft
 
 /// The contents of a certificate, for display.
-public struct CertificateInfo: Sendable {
-    public let subject: String
-    public let issuer: String
-    public let uris: [String]
-    public let dns: [String]
-    public let ips: [String]
+package struct CertificateInfo: Sendable {
+    package let subject: String
+    package let issuer: String
+    package let uris: [String]
+    package let dns: [String]
+    package let ips: [String]
     /// Seconds since 1970-01-01 UTC.
-    public let notBefore: Int64
+    package let notBefore: Int64
     /// Seconds since 1970-01-01 UTC.
-    public let notAfter: Int64
+    package let notAfter: Int64
     /// SHA-256 of the certificate, in hex.
-    public let fingerprint: String
+    package let fingerprint: String
     /// The serial number, in hex.
-    public let serial: String
-    public let isCA: Bool
+    package let serial: String
+    package let isCA: Bool
     /// The type of the key, such as `EC P-256`.
-    public let keyType: String
+    package let keyType: String
     /// SHA-256 of the public key, in hex.
     package let keyHash: String
 
@@ -40,7 +40,7 @@ public struct CertificateInfo: Sendable {
     /// Reads the first certificate of a PEM file.
     ///
     /// - Throws: `RaftError.Code.transport` when the file cannot be read or holds none.
-    public static func inspect(_ file: String) throws(RaftError) -> CertificateInfo {
+    package static func inspect(_ file: String) throws(RaftError) -> CertificateInfo {
         let bytes = try SecureFile.read(file, .certificate)
         return CertificateInfo(try X509Certificate.all(in: bytes, path: file, .certificate)[0])
     }

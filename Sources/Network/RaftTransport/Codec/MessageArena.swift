@@ -1,13 +1,12 @@
-public import CProtobufC
+package import CProtobufC
 internal import Raft
 
 /// Memory for the fields of one outgoing protobuf-c message. It is freed all at once.
-@_documentation(visibility: internal)
-public struct MessageArena: ~Copyable {
+package struct MessageArena: ~Copyable {
     let state: UnsafeMutablePointer<Arena>
 
     /// - Parameter budget: the maximum number of bytes that this arena allocates.
-    public init(budget: Int) {
+    package init(budget: Int) {
         state = .allocate(capacity: 1)
         state.initialize(to: Arena(budget: budget))
     }
@@ -19,7 +18,7 @@ public struct MessageArena: ~Copyable {
 
     /// Copies bytes into the arena. Traps if the budget is exceeded: outgoing messages are limited before they are
     /// built.
-    public borrowing func bytes(_ bytes: some Collection<UInt8>) -> ProtobufCBinaryData {
+    package borrowing func bytes(_ bytes: some Collection<UInt8>) -> ProtobufCBinaryData {
         let count = bytes.count
         guard count > 0 else { return ProtobufCBinaryData(len: 0, data: nil) }
         let copy = room(for: count).bindMemory(to: UInt8.self, capacity: count)
@@ -28,7 +27,7 @@ public struct MessageArena: ~Copyable {
     }
 
     /// Copies a string into the arena, with a terminating zero byte. A zero byte within the string truncates it.
-    public borrowing func string(_ string: String) -> UnsafeMutablePointer<CChar> {
+    package borrowing func string(_ string: String) -> UnsafeMutablePointer<CChar> {
         let utf8 = string.utf8
         let copy = room(for: utf8.count + 1).bindMemory(to: CChar.self, capacity: utf8.count + 1)
         var end = copy
@@ -41,7 +40,7 @@ public struct MessageArena: ~Copyable {
     }
 
     /// Copies the elements of a repeated message field into the arena, in the layout of protobuf-c.
-    public borrowing func repeated<Message>(
+    package borrowing func repeated<Message>(
         _ messages: [Message]
     ) -> UnsafeMutablePointer<UnsafeMutablePointer<Message>?>? {
         guard !messages.isEmpty else { return nil }
@@ -68,7 +67,7 @@ public struct MessageArena: ~Copyable {
     }
 
     /// Copies a nested message into the arena.
-    public borrowing func one<Message>(_ message: Message) -> UnsafeMutablePointer<Message> {
+    package borrowing func one<Message>(_ message: Message) -> UnsafeMutablePointer<Message> {
         let copy = room(for: MemoryLayout<Message>.size).bindMemory(to: Message.self, capacity: 1)
         copy.initialize(to: message)
         return copy

@@ -2,8 +2,8 @@ public import CProtobufC
 public import Raft
 
 /// Packs and unpacks generated protobuf messages, with a memory limit and without a `malloc` per field.
-@_documentation(visibility: internal)
-public enum ProtobufCodec {
+@usableFromInline
+package enum ProtobufCodec {
     /// Unpacks a message and passes it to `body`. The message is valid only during that call.
     ///
     /// - Parameters:
@@ -12,7 +12,7 @@ public enum ProtobufCodec {
     /// - Throws: `invalidArgument` when the bytes are not a valid message or need more than the budget; any error of
     ///   `body`.
     @inlinable
-    public static func decode<Message, Result>(
+    package static func decode<Message, Result>(
         _ bytes: [UInt8], budget: Int = 1 << 20,
         unpack: (UnsafeMutablePointer<ProtobufCAllocator>?, Int, UnsafePointer<UInt8>?) -> UnsafeMutablePointer<
             Message
@@ -66,7 +66,7 @@ public enum ProtobufCodec {
     /// Returns the packed bytes of a generated message (any struct that begins with `base`), with capacity for
     /// `reserve` more bytes.
     @inlinable
-    public static func encode<Message>(_ message: Message, reserve: Int = 0) -> [UInt8] {
+    package static func encode<Message>(_ message: Message, reserve: Int = 0) -> [UInt8] {
         let reserve = min(max(reserve, 0), 1 << 28)
         return withUnsafePointer(to: message) { pointer in
             let base = UnsafeRawPointer(pointer).assumingMemoryBound(to: ProtobufCMessage.self)
@@ -106,7 +106,8 @@ public enum ProtobufCodec {
     }
 
     /// Returns a copy of a bytes field.
-    public static func bytes(_ field: ProtobufCBinaryData) -> [UInt8] {
+    @usableFromInline
+    package static func bytes(_ field: ProtobufCBinaryData) -> [UInt8] {
         field.len == 0 ? [] : Array(UnsafeBufferPointer(start: field.data, count: field.len))
     }
 
@@ -119,5 +120,5 @@ public enum ProtobufCodec {
     }
 
     /// Returns a copy of a string field. Invalid UTF-8 is repaired.
-    public static func string(_ field: UnsafePointer<CChar>?) -> String { field.map { String(cString: $0) } ?? "" }
+    package static func string(_ field: UnsafePointer<CChar>?) -> String { field.map { String(cString: $0) } ?? "" }
 }

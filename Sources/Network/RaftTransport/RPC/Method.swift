@@ -1,15 +1,15 @@
 /// A method of a service, and the roles that may call it.
-public struct Method: Hashable, Sendable {
+package struct Method: Hashable, Sendable {
     /// The method's number on the wire, unique within its purpose.
-    public let id: UInt16
+    package let id: UInt16
     /// The purpose of the connections on which it can be called.
-    public let purpose: Purpose
+    package let purpose: Purpose
     private let details: Details
 
     /// The full name, such as `raft.client.v1.KeyValue/Put`.
-    public var name: String { details.name }
+    package var name: String { details.name }
     /// The roles that may call the method; never empty.
-    public var roles: Set<Role> { details.roles }
+    package var roles: Set<Role> { details.roles }
 
     /// Rarely used properties, behind one reference: a method is copied several times per call.
     private final class Details: Hashable, Sendable {
@@ -38,7 +38,7 @@ public struct Method: Hashable, Sendable {
         "\(name) is for \(callers.map(\.rawValue).sorted().joined(separator: ", ")), not for \(principal)"
     }
 
-    public init(id: UInt16, name: String, purpose: Purpose, roles: Set<Role>) {
+    package init(id: UInt16, name: String, purpose: Purpose, roles: Set<Role>) {
         self.init(id: id, name: name, purpose: purpose, roles: roles, also: [])
     }
 

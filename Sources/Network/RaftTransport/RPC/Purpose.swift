@@ -1,6 +1,6 @@
 /// The purpose of a connection. It is negotiated in the TLS handshake (ALPN) and selects the methods that can be
 /// called. The raw value is the protocol's name and major version.
-public enum Purpose: String, Hashable, Sendable {
+package enum Purpose: String, Hashable, Sendable {
     case peer = "raft/1"
     /// Also between peers: for bulk data that must not delay other messages.
     case snapshot = "raft-snapshot/1"
@@ -10,5 +10,5 @@ public enum Purpose: String, Hashable, Sendable {
     case metrics = "http/1.1"
 
     /// The purposes whose connections carry calls.
-    public static let ofCalls: [Purpose] = [.peer, .snapshot, .client, .admin]
+    package static let ofCalls: [Purpose] = [.peer, .snapshot, .client, .admin]
 }

@@ -5,7 +5,7 @@ internal import Synchronization
 ///
 /// Flow control uses credit: each end may send only a limited number of bytes that the other end has not yet
 /// ``consumed(_:)``. Messages beyond that wait here.
-public final class RPCStream: @unchecked Sendable {
+package final class RPCStream: @unchecked Sendable {
     // @unchecked: `flow`, `handler` and `place` belong to the connection's event loop; the rest is constant or atomic.
 
     /// The state of a stream that belongs to the event loop.
@@ -34,7 +34,7 @@ public final class RPCStream: @unchecked Sendable {
     let outbox: Outbox
     let method: Method
     /// The identity of the other end, from its certificate.
-    public let principal: Principal
+    package let principal: Principal
     var flow = Flow()
     var handler: (any RPCStreamHandler)?
     /// The slot in the caller's quota, held until the stream ends.
@@ -54,7 +54,7 @@ public final class RPCStream: @unchecked Sendable {
     package var answerMemory: MemoryShare? { outbox.memory?.answers }
 
     /// Whether the stream has ended.
-    public var isEnded: Bool { ended.load(ordering: .relaxed) }
+    package var isEnded: Bool { ended.load(ordering: .relaxed) }
 
     /// Sends a message. An urgent message overtakes the others and needs no credit.
     ///
@@ -62,7 +62,7 @@ public final class RPCStream: @unchecked Sendable {
     /// - Returns: false when the message was not accepted: it is larger than 4 MiB, the stream has ended, or 16 MiB are
     ///   already waiting.
     @discardableResult
-    public func send(_ message: [UInt8], isUrgent: Bool = false) -> Bool {
+    package func send(_ message: [UInt8], isUrgent: Bool = false) -> Bool {
         guard !isEnded, message.count <= TransportLimits.hardMessageBytes else { return false }
         if isUrgent && message.count <= 32_768 { return outbox.post(.send(self, message, isUrgent: true)) }
         let waiting = waitingBytes.add(message.count, ordering: .relaxed).newValue
@@ -95,15 +95,15 @@ public final class RPCStream: @unchecked Sendable {
 
     /// Signals that this end sends nothing more after the messages sent so far. On the server's side this ends the
     /// stream with success.
-    public func finish() { outbox.post(.finish(self)) }
+    package func finish() { outbox.post(.finish(self)) }
 
     /// Ends the stream: on the server's side with this status, on the client's side by cancelling it. Waiting messages
     /// are not sent.
-    public func end(_ status: RPCStatus) { outbox.post(.end(self, status)) }
+    package func end(_ status: RPCStatus) { outbox.post(.end(self, status)) }
 
     /// Returns the credit of `byteCount` received bytes after they have been processed, so that the other end may send
     /// as many again.
-    public func consumed(_ byteCount: Int) { outbox.post(.consumed(self, byteCount)) }
+    package func consumed(_ byteCount: Int) { outbox.post(.consumed(self, byteCount)) }
 
     func left(_ byteCount: Int) { waitingBytes.subtract(byteCount, ordering: .relaxed) }
 
@@ -118,7 +118,7 @@ public final class RPCStream: @unchecked Sendable {
 }
 
 /// Receives the messages of a stream. Called on the connection's event loop.
-public protocol RPCStreamHandler: AnyObject, Sendable {
+package protocol RPCStreamHandler: AnyObject, Sendable {
     func streamReceived(_ message: [UInt8], on stream: RPCStream)
     /// The other end will send no more messages.
     func streamFinished(_ stream: RPCStream)

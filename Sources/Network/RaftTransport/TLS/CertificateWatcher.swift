@@ -1,12 +1,12 @@
-public import Logging
-public import Raft
+package import Logging
+package import Raft
 
 /// Keeps a context up to date with its files. Checks them twice a second, reloads them once they have changed and
 /// stopped changing, closes connections that are no longer accepted, and logs a warning before something expires.
 ///
 /// Owns no file and no connection. Runs on one loop, which it may block while it reads files and verifies certificates.
 /// Ends with ``stop()``.
-public final class CertificateWatcher: Sendable {
+package final class CertificateWatcher: Sendable {
     private struct State {
         var rules: ReloadRules
         var isStopped = false
@@ -24,7 +24,7 @@ public final class CertificateWatcher: Sendable {
     private let state: Locked<State>
 
     /// `interval` is the time between two checks of the files. A change is loaded after two checks.
-    public init(_ tls: TLSContext, on loop: any Loop, every interval: Duration = .milliseconds(500), logger: Logger) {
+    package init(_ tls: TLSContext, on loop: any Loop, every interval: Duration = .milliseconds(500), logger: Logger) {
         self.tls = tls
         self.loop = loop
         self.interval = interval
@@ -36,13 +36,13 @@ public final class CertificateWatcher: Sendable {
     ///
     /// - Parameter listener: called on the loop after each reload, with the result and whether the new files are in
     ///   use; such as `RaftNode.announceCertificates`. A repeated failure with the same reason is not reported again.
-    public func start(telling listener: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
+    package func start(telling listener: (@Sendable (_ text: String, _ isUsed: Bool) -> Void)? = nil) {
         state.withLock { $0.listener = listener }
         loop.post(Block { self.check() })
     }
 
     /// Stops watching.
-    public func stop() { state.withLock { $0.isStopped = true } }
+    package func stop() { state.withLock { $0.isStopped = true } }
 
     private func check() {
         let stamps = tls.watched.map { FileStamp($0.path) }
@@ -61,7 +61,7 @@ public final class CertificateWatcher: Sendable {
 
     /// Reloads the files immediately, whether they have changed or not. `completion` is called on the loop with the
     /// result. `cause` is the reason for the reload, for the log.
-    public func reload(
+    package func reload(
         _ cause: String, completion: @escaping @Sendable (Result<[DroppedConnection], RaftError>) -> Void = { _ in }
     ) {
         loop.post(Block { completion(self.read(cause)) })

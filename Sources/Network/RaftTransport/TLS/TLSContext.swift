@@ -85,7 +85,7 @@ public final class TLSContext: Sendable {
     var watched: [WatchedFile] { state.withLock { $0.watched } }
 
     /// The contents of the certificate, for status and logs.
-    public var certificate: CertificateInfo { current.certificate }
+    package var certificate: CertificateInfo { current.certificate }
 
     /// The reason if a list has revoked this side's own certificate.
     var listedOwnRevocation: String? {
@@ -94,7 +94,7 @@ public final class TLSContext: Sendable {
     }
 
     /// The expiry times of the loaded files, and the results of reloads.
-    public var status: TLSStatus {
+    package var status: TLSStatus {
         let state = state.withLock { $0 }
         let trust = state.material.trust
         let known = revocations.withLock { $0 }
@@ -216,7 +216,7 @@ public final class TLSContext: Sendable {
     }
 
     /// The wall-clock time that certificates are checked against, in seconds since 1970-01-01 UTC.
-    public static var now: Int64 { UTC.now }
+    package static var now: Int64 { UTC.now }
 
     /// Closes connections whose certificates have expired since they were opened.
     func dropExpired() -> [DroppedConnection] {
@@ -241,24 +241,24 @@ public struct DroppedConnection: Hashable, Sendable {
 }
 
 /// The expiry times of a side's certificate, authorities and revocation lists, and the results of its reloads.
-public struct TLSStatus: Hashable, Sendable {
-    public var principal: Principal
+package struct TLSStatus: Hashable, Sendable {
+    package var principal: Principal
     /// Seconds since 1970-01-01 UTC, like all times here.
-    public var notBefore: Int64
-    public var notAfter: Int64
+    package var notBefore: Int64
+    package var notAfter: Int64
     /// The earliest expiry among the unexpired authorities in the CA file; 0 when all have expired.
-    public var authorityNotAfter: Int64
+    package var authorityNotAfter: Int64
     /// When the first revocation list must be renewed; nil without lists.
-    public var listNextUpdate: Int64?
-    public var revokedCount: Int
-    public var reloadCount: Int
-    public var failureCount: Int
+    package var listNextUpdate: Int64?
+    package var revokedCount: Int
+    package var reloadCount: Int
+    package var failureCount: Int
     /// The reason why the last reload failed; nil if it succeeded.
-    public var lastFailure: String?
+    package var lastFailure: String?
     /// The number of connections closed because of a reload or an expired certificate.
-    public var droppedCount: Int
+    package var droppedCount: Int
     /// The reason if this side's own certificate was revoked; nil otherwise.
-    public var ownRevocation: String?
+    package var ownRevocation: String?
     /// Settings that work, but trust more or less than the operator may think.
     package var warnings: [String] = []
     /// The number of warnings about revocation lists that cannot count.
@@ -269,7 +269,7 @@ public struct TLSStatus: Hashable, Sendable {
     package var chain: [CertificateID] = []
 
     /// Problems that need an operator's attention; nil when there are none.
-    public func problem(now: Int64) -> String? {
+    package func problem(now: Int64) -> String? {
         var problems = [
             ownRevocation.map { "its own \($0)" }, lastFailure.map { "it kept its old certificates: \($0)" },
         ]
@@ -282,7 +282,7 @@ public struct TLSStatus: Hashable, Sendable {
     }
 
     /// The whole days until a moment, rounded down; negative once it has passed.
-    public static func days(until moment: Int64, from now: Int64) -> Int {
+    package static func days(until moment: Int64, from now: Int64) -> Int {
         let seconds = Int128(moment) - Int128(now)
         return Int(seconds / 86_400) - (seconds % 86_400 < 0 ? 1 : 0)
     }

@@ -8,20 +8,20 @@
 /// (``Hello/bootstrap``). Its log begins after a snapshot of everything that the member has, which carries both. If a
 /// lost member returns, its generation id shows that it belongs to the old cluster, and it is refused on every link, in
 /// both directions. Its node id can be used again with an empty directory.
-public struct RecoveryPlan: Hashable, Sendable {
+package struct RecoveryPlan: Hashable, Sendable {
     /// The member whose data the new cluster begins with.
-    public let survivor: Survivor
+    package let survivor: Survivor
     /// The other members whose data was compared.
-    public let others: [Survivor]
+    package let others: [Survivor]
     /// The new incarnation of the surviving member.
-    public let incarnation: Incarnation
+    package let incarnation: Incarnation
     /// The generation id of the new cluster.
-    public let mark: UInt64
+    package let mark: UInt64
     /// The entry with the configuration of the new cluster. Its index is far above everything that the old cluster can
     /// have written, so that the new cluster reuses no session, revision or lease id. Its term is above every term that
     /// the survivor has seen.
-    public let id: LogID
-    public let configuration: ClusterConfiguration
+    package let id: LogID
+    package let configuration: ClusterConfiguration
 
     /// - Parameters:
     ///   - survivor: The data to continue from.
@@ -32,7 +32,7 @@ public struct RecoveryPlan: Hashable, Sendable {
     ///   - mark: A random generation id. Two recoveries of one cluster are two clusters.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if the cluster needs no recovery, if another member must be
     ///   used, or if the directories do not belong together.
-    public init(
+    package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
         mark: UInt64
     ) throws(RaftError) {
@@ -167,7 +167,7 @@ public struct RecoveryPlan: Hashable, Sendable {
     }
 
     /// The old members that are left behind. Their data must never be started again.
-    public var lost: [ClusterConfiguration.Removed] {
+    package var lost: [ClusterConfiguration.Removed] {
         configuration.removed.filter { gone in
             gone.id != survivor.node && survivor.knownMembers.contains { $0.id == gone.id }
                 && !survivor.configuration.removed.contains(gone)
@@ -184,13 +184,13 @@ public struct RecoveryPlan: Hashable, Sendable {
     package var copiesWarning: String? { Self.warning(aboutCopiesIn: survivor.configuration.policy.durableZones) }
 
     /// The term and vote with which the new incarnation begins.
-    public var hardState: HardState { HardState(currentTerm: id.term) }
+    package var hardState: HardState { HardState(currentTerm: id.term) }
 
     /// Returns the manifest of the snapshot after which the new log begins.
     ///
     /// - Parameter state: The manifest of a snapshot with the survivor's whole state.
     /// - Throws: ``RaftError/Code/invariantViolated`` if the snapshot does not end at the survivor's last entry.
-    public func manifest(of state: SnapshotManifest) throws(RaftError) -> SnapshotManifest {
+    package func manifest(of state: SnapshotManifest) throws(RaftError) -> SnapshotManifest {
         guard state.last == survivor.last else {
             throw RaftError(
                 .invariantViolated,

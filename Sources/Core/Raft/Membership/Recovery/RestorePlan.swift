@@ -12,20 +12,20 @@
 /// The new cluster has its own generation id (``Hello/bootstrap``), a checksum of the snapshot, the cluster's name and
 /// the members. Members that were restored from another file or with another list therefore refuse each other, and so
 /// do members of the old and the new cluster.
-public struct RestorePlan: Hashable, Sendable {
+package struct RestorePlan: Hashable, Sendable {
     /// The manifest of the saved snapshot.
-    public let source: SnapshotManifest
-    public let cluster: String
+    package let source: SnapshotManifest
+    package let cluster: String
     /// The member to start.
-    public let node: NodeID
+    package let node: NodeID
     /// The new incarnation of the member.
-    public let incarnation: Incarnation
-    public let configuration: ClusterConfiguration
+    package let incarnation: Incarnation
+    package let configuration: ClusterConfiguration
     /// The entry with the configuration of the new cluster. Its index is far above everything that the old cluster can
     /// have written after the snapshot, and its term is above the snapshot's. All members have the same one.
-    public let id: LogID
+    package let id: LogID
     /// The generation id of the new cluster. All members have the same one.
-    public let mark: UInt64
+    package let mark: UInt64
 
     /// Plans a new cluster of `members`. `incarnation` must be random.
     ///
@@ -33,7 +33,7 @@ public struct RestorePlan: Hashable, Sendable {
     /// so that ids which clients got from one of them are not valid in the next. All members must use the same value.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if `node` is not in the list, if a member of the list has no
     ///   vote or is bound to an incarnation, if a witness has built the snapshot, or if there is no index or term after it.
-    public init(
+    package init(
         of source: SnapshotManifest, cluster: String, node: NodeID, members: ClusterConfiguration,
         incarnation: Incarnation, attempt: UInt64 = 1
     ) throws(RaftError) {
@@ -85,10 +85,10 @@ public struct RestorePlan: Hashable, Sendable {
     }
 
     /// The term and vote with which the member begins.
-    public var hardState: HardState { HardState(currentTerm: id.term) }
+    package var hardState: HardState { HardState(currentTerm: id.term) }
 
     /// The manifest of the snapshot after which the new log begins.
-    public var manifest: SnapshotManifest { manifest(of: source) }
+    package var manifest: SnapshotManifest { manifest(of: source) }
 
     /// Returns the same manifest for a state that was written again.
     package func manifest(of state: SnapshotManifest) -> SnapshotManifest {

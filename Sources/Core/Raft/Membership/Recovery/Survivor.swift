@@ -1,24 +1,24 @@
 /// What the data directory of a member says about its cluster. It is read while the node is not running.
-public struct Survivor: Hashable, Sendable {
-    public var cluster: String
-    public var node: NodeID
-    public var incarnation: Incarnation
-    public var hardState: HardState
+package struct Survivor: Hashable, Sendable {
+    package var cluster: String
+    package var node: NodeID
+    package var incarnation: Incarnation
+    package var hardState: HardState
     /// The last entry of the log, or of the snapshot that has replaced the log.
-    public var last: LogID
+    package var last: LogID
     /// The last entry of the newest snapshot, or nil if there is none. Everything through it is known to be committed.
-    public var snapshot: LogID?
+    package var snapshot: LogID?
     /// The newest configuration, committed or not.
-    public var configuration: ClusterConfiguration
-    public var configurationID: LogID
+    package var configuration: ClusterConfiguration
+    package var configurationID: LogID
     /// The configuration before the newest one, if it is still known.
-    public var configurationBefore: ClusterConfiguration?
+    package var configurationBefore: ClusterConfiguration?
     /// The first incarnation that this member accepted of each other member.
-    public var met: [NodeID: Incarnation]
+    package var met: [NodeID: Incarnation]
     /// See ``Hello/bootstrap``; nil if it is not known.
     package var generation: UInt64?
 
-    public init(
+    package init(
         cluster: String, node: NodeID, incarnation: Incarnation, hardState: HardState, last: LogID, snapshot: LogID?,
         configuration: ClusterConfiguration, configurationID: LogID,
         configurationBefore: ClusterConfiguration? = nil, met: [NodeID: Incarnation] = [:]
@@ -66,7 +66,7 @@ public struct Survivor: Hashable, Sendable {
     var knownMembers: [ClusterConfiguration.Member] { configuration.members + (configurationBefore?.members ?? []) }
 
     /// Whether this log is more up to date than the other one, as in an election (§5.4.1).
-    public func isFurther(than other: Survivor) -> Bool { last > other.last }
+    package func isFurther(than other: Survivor) -> Bool { last > other.last }
 
     /// Whether a directory of another generation is older by every sign. Terms alone say nothing across generations,
     /// because a superseded one may have held more elections than its successor.
@@ -81,7 +81,7 @@ public struct Survivor: Hashable, Sendable {
     }
 
     /// The address of the node, or its last address as far as it knows.
-    public var address: String? {
+    package var address: String? {
         configuration.address(of: node) ?? configurationBefore?.address(of: node)
     }
 }

@@ -18,8 +18,7 @@ public enum NodeEvent: Sendable {
     case peer(NodeID, isReachable: Bool, reason: String?)
     /// The disk has no room for more log entries, or has room again (nil).
     case logShortage(RaftError?)
-    /// Certificates were reloaded, or could not be. The program that reads them reports this with
-    /// ``RaftNode/announceCertificates(_:isUsed:)``.
+    /// Certificates were reloaded, or could not be. An assembled node does not report this.
     case certificates(String, isUsed: Bool)
     /// The node was removed from the cluster and no longer takes part in it.
     case removed

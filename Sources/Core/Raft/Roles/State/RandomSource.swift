@@ -33,7 +33,7 @@ public struct RandomSource: RandomNumberGenerator, Sendable {
 
     /// Draws a duration from the range, in whole nanoseconds. The result depends only on the state of the source, not
     /// on the platform.
-    public mutating func duration(in range: ClosedRange<Duration>) -> Duration {
+    package mutating func duration(in range: ClosedRange<Duration>) -> Duration {
         let (width, isTooWide) = range.upperBound.attoseconds.subtractingReportingOverflow(range.lowerBound.attoseconds)
         let span = Duration(attoseconds: isTooWide ? .max : width).bounded
         let (seconds, attoseconds) = span.components

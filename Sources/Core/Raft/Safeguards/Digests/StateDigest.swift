@@ -1,9 +1,9 @@
 /// The value of ``StateMachine/stateDigest`` after an entry and all entries before it were applied.
-public struct StateDigest: Hashable, Sendable {
+package struct StateDigest: Hashable, Sendable {
     /// The last applied entry.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The digest of the state.
-    public var value: UInt64
+    package var value: UInt64
     /// 0 for the state machine's own digest. Otherwise the node has taken it from a `Codable` state, and this number
     /// stands for the programs that compute it alike. Only digests of one scope can be compared.
     ///
@@ -11,7 +11,7 @@ public struct StateDigest: Hashable, Sendable {
     /// if it adds, removes or renames an array or a nested value in a type that also has a set or dictionary. Its
     /// states are then compared only after its rollout.
     package var scope: UInt32 = 0
-    public init(index: LogIndex, value: UInt64) {
+    package init(index: LogIndex, value: UInt64) {
         self.index = index
         self.value = value
     }

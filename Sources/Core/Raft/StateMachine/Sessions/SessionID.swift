@@ -2,22 +2,22 @@
 /// in a cluster.
 public struct SessionID: Hashable, Comparable, Sendable, CustomStringConvertible {
     public let rawValue: UInt64
-    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
     public static func < (a: SessionID, b: SessionID) -> Bool { a.rawValue < b.rawValue }
     public var description: String { "\(rawValue)" }
 }
 
 /// Identifies a command in a session. The cluster applies each command at most once, however often it is proposed.
-public struct SessionRequest: Hashable, Sendable {
-    public var session: SessionID
+package struct SessionRequest: Hashable, Sendable {
+    package var session: SessionID
     /// The number of the command, starting at 1. Use each number for one command only, and the same number for every
     /// retry. Any number of commands can be in progress, and they can arrive in any order.
-    public var sequence: UInt64
+    package var sequence: UInt64
     /// The client no longer needs the reply to any command with a lower number. Those replies are dropped, and commands
     /// with such numbers are refused from then on. At most ``sequence``.
-    public var lowestUnanswered: UInt64
+    package var lowestUnanswered: UInt64
 
-    public init(session: SessionID, sequence: UInt64, lowestUnanswered: UInt64) {
+    package init(session: SessionID, sequence: UInt64, lowestUnanswered: UInt64) {
         self.session = session
         self.sequence = sequence
         self.lowestUnanswered = lowestUnanswered
@@ -36,7 +36,7 @@ public struct SessionSummary: Hashable, Sendable {
     /// The size of their replies, in bytes.
     public var replyBytes: Int
 
-    public init(id: SessionID, lastActive: LogIndex, lowestUnanswered: UInt64, replyCount: Int, replyBytes: Int) {
+    package init(id: SessionID, lastActive: LogIndex, lowestUnanswered: UInt64, replyCount: Int, replyBytes: Int) {
         self.id = id
         self.lastActive = lastActive
         self.lowestUnanswered = lowestUnanswered
@@ -57,7 +57,7 @@ public struct SessionCounts: Hashable, Sendable {
     public var refused = 0
     /// Sessions that ended without a request of their client.
     public var expired = 0
-    public init() {}
+    package init() {}
 }
 
 /// The numbers of a client's commands, for a session of your own. `RaftNode.write` needs none.
@@ -67,29 +67,29 @@ public struct SessionCounts: Hashable, Sendable {
 ///
 /// Call ``next()`` once for each command, and send the same request with every retry. Call ``answered(_:)`` when the
 /// reply has arrived, or when nobody will ask for it again.
-public struct SessionNumbers: Hashable, Sendable {
-    public let session: SessionID
+package struct SessionNumbers: Hashable, Sendable {
+    package let session: SessionID
     private var last: UInt64 = 0
     private var open: Set<UInt64> = []
     /// The lowest number that is in use, or the next one.
     private var lowest: UInt64 = 1
 
-    public init(_ session: SessionID) { self.session = session }
+    package init(_ session: SessionID) { self.session = session }
 
     /// The number of commands that are waiting for a reply.
-    public var openCount: Int { open.count }
+    package var openCount: Int { open.count }
     /// The lowest number without a reply.
-    public var lowestUnanswered: UInt64 { lowest }
+    package var lowestUnanswered: UInt64 { lowest }
 
     /// Returns the request for a new command.
-    public mutating func next() -> SessionRequest {
+    package mutating func next() -> SessionRequest {
         last += 1
         open.insert(last)
         return SessionRequest(session: session, sequence: last, lowestUnanswered: lowest)
     }
 
     /// Records that the reply has arrived or is no longer needed, so that the cluster can drop it.
-    public mutating func answered(_ sequence: UInt64) {
+    package mutating func answered(_ sequence: UInt64) {
         open.remove(sequence)
         while lowest <= last, !open.contains(lowest) { lowest += 1 }
     }

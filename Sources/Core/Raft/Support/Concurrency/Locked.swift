@@ -4,8 +4,8 @@ internal import RaftPlatform
 ///
 /// Not `Synchronization.Mutex`, because ThreadSanitizer does not recognize it on Linux and reports false races. The
 /// cost is the same (5 ns uncontended).
-@_documentation(visibility: internal)
-public final class Locked<Value>: @unchecked Sendable {
+@usableFromInline
+package final class Locked<Value>: @unchecked Sendable {
     // @unchecked: `value` is used only while `mutex` is locked.
     /// In the object itself, which saves a cache miss. It must be the first property: Swift promises a stable address only
     /// for the object.
@@ -17,7 +17,7 @@ public final class Locked<Value>: @unchecked Sendable {
     @usableFromInline @exclusivity(unchecked) var value: Value
 
     /// - Parameter value: The initial value.
-    public init(_ value: sending Value) {
+    package init(_ value: sending Value) {
         self.value = value
         if !isCompilerTested {
             // Locks exist before any node can refuse to start.
@@ -43,7 +43,7 @@ public final class Locked<Value>: @unchecked Sendable {
     ///
     /// Inlined into every module, because otherwise each call would look up the types of the value and the result.
     @inlinable @inline(__always)
-    public func withLock<Result: ~Copyable, Failure: Error>(
+    package func withLock<Result: ~Copyable, Failure: Error>(
         _ body: (inout Value) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         lock()

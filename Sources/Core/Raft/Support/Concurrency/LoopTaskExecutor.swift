@@ -17,7 +17,7 @@ public final class LoopTaskExecutor: TaskExecutor {
     private let loop: any Loop
 
     /// - Parameter loop: The loop on which the tasks run.
-    public init(_ loop: any Loop) { self.loop = loop }
+    package init(_ loop: any Loop) { self.loop = loop }
 
     public func enqueue(_ job: consuming ExecutorJob) { loop.post(Step(job: UnownedJob(job), executor: self)) }
 

@@ -2,8 +2,7 @@
 ///
 /// The first message in an empty mailbox wakes the actor. Further ones are only added, so a burst of messages costs one
 /// wake-up (measured: 14–30 ns per message, 0.1–0.2 µs per wake-up).
-@_documentation(visibility: internal)
-public final class MessageQueue<Message: Sendable>: Sendable {
+package final class MessageQueue<Message: Sendable>: Sendable {
     private struct Contents {
         var messages: [Message] = []
         /// A message that comes after these, and that the actor does not get before ``flush()``.
@@ -43,21 +42,23 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     private let maximumCount: Int
 
     /// - Parameter maximumCount: The number of waiting messages above which ``offer(_:headroom:)`` refuses new ones.
-    public init(loop: any Loop, maximumCount: Int = .max) {
+    package init(loop: any Loop, maximumCount: Int = .max) {
         self.loop = loop
         self.maximumCount = maximumCount
     }
 
     /// Sets the object that messages wake. Call it once, before the first message. The mailbox keeps it alive until
     /// ``close()``.
-    public func setOwner(_ unit: any Activated) { contents.withLock { $0.owner = unit } }
+    package func setOwner(_ unit: any Activated) { contents.withLock { $0.owner = unit } }
 
     /// The result of adding a message.
-    public enum Offer: Sendable { case accepted, full, closed }
+    package enum Offer: Sendable { case accepted, full, closed }
 
     /// Adds a message that must not be lost, such as a result of the disk, regardless of the limit.
     @discardableResult
-    public func post(_ message: consuming Message) -> Bool { add(message, limit: .max, keepsOrder: false) == .accepted }
+    package func post(_ message: consuming Message) -> Bool {
+        add(message, limit: .max, keepsOrder: false) == .accepted
+    }
 
     /// Like ``post(_:)``. Unless it `wakes` the actor, the message waits until something else does.
     func post(_ message: consuming Message, wakes: Bool) {
@@ -73,7 +74,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     ///
     /// - Parameter headroom: How far this message may exceed the limit, so that messages of one kind cannot keep out
     ///   another.
-    public func offer(_ message: consuming Message, headroom: Int = 0) -> Offer {
+    package func offer(_ message: consuming Message, headroom: Int = 0) -> Offer {
         let (limit, overflow) = maximumCount.addingReportingOverflow(headroom)
         return add(message, limit: overflow ? .max : limit, keepsOrder: true)
     }
@@ -182,7 +183,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     }
 
     /// Moves all waiting messages into `empty`, which must be empty. The mailbox reuses its storage.
-    public func takeAll(into empty: inout [Message]) {
+    package func takeAll(into empty: inout [Message]) {
         contents.withLock { contents in
             swap(&contents.messages, &empty)
             contents.joinedCount = 0
@@ -192,7 +193,7 @@ public final class MessageQueue<Message: Sendable>: Sendable {
     }
 
     /// Closes the mailbox, releases the owner, and returns the messages that were still waiting.
-    public func close() -> [Message] {
+    package func close() -> [Message] {
         var last = contents.withLock { contents in
             contents.flush()
             defer { contents = Contents(isClosed: true) }

@@ -120,7 +120,7 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
 
     /// Lowers the priority of the calling thread (nice value + 10). It still gets all idle processor time, and about a
     /// tenth when there is none. On macOS it gets the quality of service "utility" instead.
-    public static func lowerPriorityOfThisThread() { raft_thread_lower_priority() }
+    package static func lowerPriorityOfThisThread() { raft_thread_lower_priority() }
 
     private func run() {
         raft_thread_name(name)

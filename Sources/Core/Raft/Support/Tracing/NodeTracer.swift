@@ -90,7 +90,7 @@ public struct TracedStep: Hashable, Sendable {
     public var began: Instant
     public var ended: Instant
 
-    public init(
+    package init(
         name: Name, parent: TraceContext, node: NodeID, peer: NodeID? = nil, entry: LogIndex? = nil, began: Instant,
         ended: Instant
     ) {
@@ -105,11 +105,11 @@ public struct TracedStep: Hashable, Sendable {
 }
 
 /// An entry of the log whose command is traced.
-public struct TracedEntry: Hashable, Sendable {
-    public var index: LogIndex
+package struct TracedEntry: Hashable, Sendable {
+    package var index: LogIndex
     /// The span that proposed the command.
-    public var span: TraceContext
-    public init(index: LogIndex, span: TraceContext) {
+    package var span: TraceContext
+    package init(index: LogIndex, span: TraceContext) {
         self.index = index
         self.span = span
     }

@@ -1,11 +1,11 @@
-public import NIOCore
+package import NIOCore
 internal import Raft
 internal import Synchronization
 
 /// A client's connection to a server. Any thread may use it. Releasing the last reference closes it.
-public final class RPCConnection: Sendable {
+package final class RPCConnection: Sendable {
     /// The server's identity, from its certificate.
-    public let server: Principal
+    package let server: Principal
 
     /// One TLS session with the server.
     final class Socket: Sendable {
@@ -48,7 +48,7 @@ public final class RPCConnection: Sendable {
     ///   - limits: the sizes and timeouts of connections.
     /// - Throws: ``RPCStatus``, always with `wasSent` false: `unavailable`, `deadlineExceeded`, `cancelled`, or
     ///   `unauthenticated` with the reason when one side does not accept the other.
-    public static func connect(
+    package static func connect(
         to endpoint: String, tls: TLSContext, purpose: Purpose,
         expecting: @escaping @Sendable (Principal) -> String? = { _ in nil }, on group: any EventLoopGroup,
         timeout: Duration, limits: TransportLimits = TransportLimits()
@@ -93,7 +93,7 @@ public final class RPCConnection: Sendable {
     /// Makes a call; `completion` is called once, on the connection's event loop.
     ///
     /// `timeout` is sent with the call, which fails with `deadlineExceeded` when it has passed.
-    public func call(
+    package func call(
         _ method: Method, _ request: [UInt8], timeout: Duration,
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
     ) {
@@ -134,7 +134,7 @@ public final class RPCConnection: Sendable {
     ///
     /// - Throws: ``RPCStatus``: the server's, or one from this side: `unavailable`, `deadlineExceeded`, `cancelled`,
     ///   `resourceExhausted`. Check ``RPCStatus/wasSent`` before you repeat the call on another server.
-    public func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
+    package func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
         try await call(method, request, timeout: timeout, endsInDoubt: false)
     }
 
@@ -160,7 +160,7 @@ public final class RPCConnection: Sendable {
 
     /// Opens a bidirectional stream. `handler` receives its messages on the connection's event loop. If the stream
     /// cannot be opened, `handler` is notified that it ended.
-    public func open(_ method: Method, _ handler: any RPCStreamHandler) -> RPCStream {
+    package func open(_ method: Method, _ handler: any RPCStreamHandler) -> RPCStream {
         let outbox = outbox
         let stream = RPCStream(outbox, method, principal: server)
         stream.handler = handler
@@ -171,7 +171,7 @@ public final class RPCConnection: Sendable {
     }
 
     /// Whether new calls can be made. A connection that has closed stays closed.
-    public var isOpen: Bool { outbox.isOpen }
+    package var isOpen: Bool { outbox.isOpen }
 
     /// Why the connection has closed; nil while it is open.
     package var failure: RPCStatus? { isOpen ? nil : outbox.failure }
@@ -179,7 +179,7 @@ public final class RPCConnection: Sendable {
     /// Whether the server has left a ping unanswered for 0.3 s and three round trips, at most 0.75 s: its process or
     /// the network may have stalled. Callers should prefer another server. Ends with the next byte from the server, or
     /// with the connection.
-    public var isInDoubt: Bool { outbox.isInDoubt.load(ordering: .relaxed) }
+    package var isInDoubt: Bool { outbox.isInDoubt.load(ordering: .relaxed) }
 
     /// The shortest recent round trip to the server, measured every few seconds; nil before the first measurement.
     package var roundTrip: Duration? {
@@ -188,7 +188,7 @@ public final class RPCConnection: Sendable {
     }
 
     /// Fails all open calls and streams, and closes the connection gracefully.
-    public func close() async {
+    package func close() async {
         let sockets = sockets.end()
         for socket in sockets { socket.outbox.post(.close("the connection was closed")) }
         for socket in sockets { await socket.channel.waitUntilClosed() }

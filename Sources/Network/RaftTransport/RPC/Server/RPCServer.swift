@@ -97,7 +97,7 @@ public final class RPCServer: Sendable {
 
     /// Starts serving a purpose. May be called before and after ``start()``. Connections for other purposes are refused
     /// in the handshake, and so are callers whose role may call none of the purpose's methods.
-    public func serve(_ purpose: Purpose, _ table: ServiceTable) { serve(purpose, table, on: nil) }
+    package func serve(_ purpose: Purpose, _ table: ServiceTable) { serve(purpose, table, on: nil) }
 
     package func serve(_ purpose: Purpose, _ table: ServiceTable, on eventLoop: (any EventLoopGroup)?) {
         for method in table.methods {
@@ -110,7 +110,7 @@ public final class RPCServer: Sendable {
     /// Serves one page over HTTP/1.1 (``Purpose/metrics``) to holders of the given roles.
     ///
     /// `text` generates the page. It is called on the event loop of the connection, and must not block for long.
-    public func servePage(_ path: String, to roles: Set<Role>, text: @escaping @Sendable () -> String) {
+    package func servePage(_ path: String, to roles: Set<Role>, text: @escaping @Sendable () -> String) {
         servePage(path, to: roles, also: [], text: text)
     }
 
@@ -212,7 +212,7 @@ public final class RPCServer: Sendable {
     }
 
     /// Starts accepting connections. Further calls do nothing.
-    public func start() {
+    package func start() {
         let bootstrap = ServerBootstrap(group: handshakes ?? group)
             .serverChannelInitializer { [weak self] channel in
                 channel.eventLoop.makeCompletedFuture {

@@ -1,7 +1,7 @@
 internal import Logging
 
 /// The rule that a refused connection broke. Refused connections are counted by rule.
-public enum RefusalRule: String, Hashable, Sendable, CaseIterable {
+package enum RefusalRule: String, Hashable, Sendable, CaseIterable {
     /// The other side does not speak TLS, or none of the accepted versions and cipher suites.
     case tls
     /// The client named no protocol (ALPN), or none that is served.

@@ -4,15 +4,15 @@ internal import Synchronization
 
 /// A call on the server's side, as its handler sees it. Only the first ``respond(_:)`` or ``fail(_:)`` takes effect.
 /// Both may be called from any thread.
-public final class ServerCall: Sendable {
+package final class ServerCall: Sendable {
     /// The caller's identity, from its certificate.
-    public let principal: Principal
+    package let principal: Principal
     /// The called method.
-    public let method: Method
+    package let method: Method
     /// The request's bytes.
-    public let request: [UInt8]
+    package let request: [UInt8]
     /// The time that the caller had left to wait when the call arrived; nil for no limit.
-    public let timeout: Duration?
+    package let timeout: Duration?
     package let stream: UInt32
     private let outbox: Outbox
     private let deadline: NIODeadline
@@ -202,7 +202,7 @@ public final class ServerCall: Sendable {
 
     /// Whether no one waits for the answer any more: the caller cancelled, its deadline passed, or its connection is
     /// closed.
-    public var isCancelled: Bool {
+    package var isCancelled: Bool {
         original?.isCancelled ?? (cancelled.load(ordering: .relaxed) || NIODeadline.now() > deadline)
     }
 
@@ -215,9 +215,9 @@ public final class ServerCall: Sendable {
     func cancel() { cancelled.store(true, ordering: .relaxed) }
 
     /// Answers the call. Has no effect if the call was already answered, or the connection is closed.
-    public func respond(_ bytes: [UInt8]) { answer(.success(bytes)) }
+    package func respond(_ bytes: [UInt8]) { answer(.success(bytes)) }
     /// Fails the call. Has no effect if the call was already answered, or the connection is closed.
-    public func fail(_ status: RPCStatus) { answer(.failure(status)) }
+    package func fail(_ status: RPCStatus) { answer(.failure(status)) }
 
     private func answer(_ answer: Result<[UInt8], RPCStatus>) {
         if let original {

@@ -4,11 +4,11 @@ package import Raft
 ///
 /// A handler runs on the connection's event loop and must not block. It may answer later, from any thread. No task is
 /// created per call.
-public struct ServiceTable: Sendable {
+package struct ServiceTable: Sendable {
     /// Handles a call and answers it, immediately or later, on any thread.
-    public typealias Handler = @Sendable (ServerCall) -> Void
+    package typealias Handler = @Sendable (ServerCall) -> Void
     /// Accepts a stream that a caller opened, and returns the handler for its messages.
-    public typealias StreamHandler = @Sendable (RPCStream) -> any RPCStreamHandler
+    package typealias StreamHandler = @Sendable (RPCStream) -> any RPCStreamHandler
 
     enum Service: Sendable {
         case unary(Handler)
@@ -37,10 +37,10 @@ public struct ServiceTable: Sendable {
     /// Told of each call that is refused for its caller's role.
     package var onRefusal: (@Sendable (Principal, _ reason: String) -> Void)?
 
-    public init() {}
+    package init() {}
 
     /// Adds a unary method. Traps if the table already has a method with this id.
-    public mutating func register(_ method: Method, _ handler: @escaping Handler) {
+    package mutating func register(_ method: Method, _ handler: @escaping Handler) {
         add(method, .unary(handler))
     }
 
@@ -52,7 +52,7 @@ public struct ServiceTable: Sendable {
     }
 
     /// Adds a method with a bidirectional stream of messages. Traps if the table already has a method with this id.
-    public mutating func registerStream(_ method: Method, _ handler: @escaping StreamHandler) {
+    package mutating func registerStream(_ method: Method, _ handler: @escaping StreamHandler) {
         add(method, .stream(handler))
     }
 
@@ -138,7 +138,7 @@ public struct ServiceTable: Sendable {
     }
 
     /// All methods, ordered by id: for tests that check who may call what.
-    public var methods: [Method] { entries.values.map(\.method).sorted { $0.id < $1.id } }
+    package var methods: [Method] { entries.values.map(\.method).sorted { $0.id < $1.id } }
 
     /// All roles that may call at least one method. Others are refused in the handshake.
     var roles: Set<CertificateRole> { entries.values.reduce(into: []) { $0.formUnion($1.method.callers) } }
