@@ -70,7 +70,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let futureRevision = Reason("futureRevision")
         /// Permissions were enabled while a command of a session was on its way. It can be repeated.
         public static let noCaller = Reason("noCaller")
-        /// A call like this one has trapped or hangs, so it is not run until the hold ends.
+        /// A call like this one has trapped or hangs, so it is not run until the quarantine ends.
         public static let held = Reason("held")
         /// The certificate of the client or of the node is revoked.
         public static let revoked = Reason("revoked")

@@ -39,7 +39,7 @@ package struct ServiceSimulation {
                 // An earlier bug may have left holds.
                 let isCorrect =
                     Self.ofOperations.contains { $0 == episode }
-                    && !world.hosts.contains { $0.traps?.isHolding == true }
+                    && !world.hosts.contains { $0.traps?.hasQuarantines == true }
                 try episode.init(world: world).run()
                 if isCorrect { try FullService(world: world).check() }
                 try Audit(world: world).run()

@@ -111,7 +111,7 @@ enum RecordedWork {
     }
 
     /// Starts the hosts on the work that 0.8.0 has recorded under a hold, and returns the number of its payments.
-    static func resumeHeld(at hosts: ServedCluster, version: Int) async throws -> Int {
+    static func resumeSuspended(at hosts: ServedCluster, version: Int) async throws -> Int {
         let archive = RecordedData.Archive(of: .work, in: ReleasedDataTests.folder.appending(path: "0.8.0/held").path)
         let ledger: Ledger = try await archive.unpack(into: hosts.directory)
         for id in 1...3 {

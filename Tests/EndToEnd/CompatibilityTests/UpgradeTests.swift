@@ -27,7 +27,7 @@ struct UpgradeTests {
             try await hosts.untilEveryGroupLeads()
             try await RecordedWork.startRunners(at: hosts)
         } else {
-            payments = try await RecordedWork.resumeHeld(at: hosts, version: version)
+            payments = try await RecordedWork.resumeSuspended(at: hosts, version: version)
         }
         for (program, flags) in [(new, ["--hold-cluster-version"]), (old, []), (new, [])] {
             for id in 1...3 {

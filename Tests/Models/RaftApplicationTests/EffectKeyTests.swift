@@ -1,6 +1,6 @@
-@testable import Raft
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 
 private struct Payroll: ReplicatedActor {
@@ -88,7 +88,7 @@ struct EffectKeyTests {
             through: replica.machine.context.entry.index, limit: 1 << 16)
         for part in record.parts(ofAtMost: 1 << 16) { _ = try replica.apply(content: .effects(replica.time, part)) }
         let context = replica.machine.context
-        var rules = DutyRules(maximumReportCount: 10)
+        var rules = SchedulerRules(maximumReportCount: 10)
         let step = rules.step(context, time: context.now, now: .zero, slotCount: 100)
         #expect(step.start.map { context.effects[$0.id]?.value as? String } == people)
     }

@@ -72,7 +72,7 @@ extension LoneReplica {
 
     /// What a new leader would start.
     fileprivate var started: [(id: EffectID, effect: Machine.Effect?)] {
-        var rules = DutyRules(maximumReportCount: 10)
+        var rules = SchedulerRules(maximumReportCount: 10)
         let step = rules.step(machine.context, time: time, now: .zero, slotCount: 100)
         return step.start.map { ($0.id, machine.context.effects[$0.id]) }
     }

@@ -7,14 +7,14 @@ import Testing
 @Suite("Timers and effects during a hold")
 struct HeldWorkTests {
     private var replica = LoneReplica(Reminders())
-    private var rules = DutyRules(maximumReportCount: 10)
+    private var rules = SchedulerRules(maximumReportCount: 10)
 
-    private mutating func step(_ holds: TimerHolds = TimerHolds()) -> DutyRules.Step {
-        rules.step(replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerHolds: holds)
+    private mutating func step(_ holds: TimerQuarantine = TimerQuarantine()) -> SchedulerRules.Step {
+        rules.step(replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerQuarantine: holds)
     }
 
     /// Applies the entries that a leader with these holds asks for.
-    private mutating func lead(with holds: TimerHolds) throws {
+    private mutating func lead(with holds: TimerQuarantine) throws {
         for _ in 0..<3 {
             let step = step(holds)
             guard let done = step.upkeep else { return }
@@ -29,19 +29,19 @@ struct HeldWorkTests {
     @Test("A held timer fires when its hold ends, unless the program has moved it")
     mutating func timers() throws {
         for text in ["bad", "good", "moved"] { try replica.apply(.set(text, after: .zero)) }
-        try lead(with: TimerHolds(names: ["timer"]))
+        try lead(with: TimerQuarantine(names: ["timer"]))
         #expect(replica.machine.application.fired == [])
         try replica.apply(.set("moved", after: .seconds(5)))
-        try lead(with: TimerHolds(keys: [TrapSubject(timer: "bad", of: Reminders.self).key]))
+        try lead(with: TimerQuarantine(keys: [TrapSubject(timer: "bad", of: Reminders.self).key]))
         #expect(replica.machine.application.fired == ["good"])
-        try lead(with: TimerHolds())
+        try lead(with: TimerQuarantine())
         #expect(replica.machine.application.fired == ["good", "bad"])
     }
 
     @Test("The program sees a held timer as due now")
     mutating func dueTime() throws {
         try replica.apply(.set("held", after: .zero))
-        try lead(with: TimerHolds(names: ["timer"]))
+        try lead(with: TimerQuarantine(names: ["timer"]))
         #expect(replica.machine.context.dueTime(of: "held") == replica.time)
         replica.machine.context.clusterVersion = .four
         #expect(replica.machine.context.dueTime(of: "held") == .trapped)
@@ -52,14 +52,14 @@ struct HeldWorkTests {
         let ids = (0..<3).map { EffectID(index: 1, number: $0) }
         for id in ids { replica.machine.context.effects.append("", id) }
         replica.machine.context.effects.log(through: 1)
-        rules.hold(ids[0], because: "held")
+        rules.suspend(ids[0], because: "held")
         #expect(step().start.map(\.id) == [ids[1]])
-        rules.hold(ids[1], because: "held")
+        rules.suspend(ids[1], because: "held")
         for id in [ids[2], ids[0], ids[1]] {
-            let attempt = DutyRules.Attempt(id: id, number: 1)
+            let attempt = SchedulerRules.Attempt(id: id, number: 1)
             #expect(step().start == [attempt])
             _ = rules.ended(attempt, failure: nil, now: .zero)
-            rules.resumeHeld()
+            rules.resumeSuspended()
         }
         #expect(step().start == [] && rules.failures.isEmpty)
     }

@@ -226,7 +226,7 @@ struct IdempotencyKeyTests {
         var replica = LoneReplica(Group(), version: isRaised ? .five : .four)
         try replica.apply(.init(payment, to: "a", key: "k"))
         replica.time += .seconds(120)
-        var rules = DutyRules(maximumReportCount: 10)
+        var rules = SchedulerRules(maximumReportCount: 10)
         let step = rules.step(
             replica.machine.context, time: replica.time, now: .seconds(1), slotCount: 0, timeout: .zero)
         #expect(step.upkeep != nil)

@@ -42,11 +42,11 @@ private final class Leader {
 
     var machine = HostedApplication(Group())
     /// The actors whose messages are held.
-    var heldSenders: Set<String> = [] { didSet { holdsRevision += 1 } }
+    var heldSenders: Set<String> = [] { didSet { quarantineRevision += 1 } }
     var skippedEntries: Set<LogID> = []
     /// Stands for the admission and for entries that are passed over.
     var change: (inout Delivery) -> Void = { _ in }
-    private var holdsRevision = 0
+    private var quarantineRevision = 0
     private var index: UInt64 = 0
     private var now = Instant.zero
     private var sending = SenderRules(maximumCommandBytes: 1 << 20)
@@ -108,7 +108,9 @@ private final class Leader {
 
     private func redeliver() throws {
         redelivery.woke()
-        let conditions = RedeliveryRules.Conditions(holdsRevision: holdsRevision, skippedEntries: skippedEntries) {
+        let conditions = RedeliveryRules.Conditions(
+            quarantineRevision: quarantineRevision, skippedEntries: skippedEntries
+        ) {
             [heldSenders] in heldSenders.contains($0.message?.sender.id ?? "")
         }
         let step = redelivery.step(store.parked, conditions)
@@ -233,10 +235,10 @@ struct ParkedMessagesTests {
     }
 
     /// Applies the upkeep that a leader would propose.
-    private func lead(_ replica: inout LoneReplica<ActorGroup<Office>>, _ rules: inout DutyRules) throws {
-        let holds = try #require(replica.machine.context.timerHolds(adding: nil))
+    private func lead(_ replica: inout LoneReplica<ActorGroup<Office>>, _ rules: inout SchedulerRules) throws {
+        let holds = try #require(replica.machine.context.timerQuarantine(adding: nil))
         let step = rules.step(
-            replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerHolds: holds)
+            replica.machine.context, time: replica.time, now: .zero, slotCount: 1, timerQuarantine: holds)
         let done = try #require(step.upkeep)
         var bytes: [UInt8] = []
         AgendaRepair.guardedUpkeep(done: done, holds: holds, resumes: step.resumesTimers).encode(into: &bytes)
@@ -247,7 +249,7 @@ struct ParkedMessagesTests {
     @Test("The timers of an actor with a full list wait until there is room, and those of others fire")
     func timersOfFullActor() throws {
         var replica = LoneReplica(ActorGroup<Office>())
-        var rules = DutyRules(maximumReportCount: 10)
+        var rules = SchedulerRules(maximumReportCount: 10)
         for id in ["full", "other"] { try replica.apply(.init(Fly.setAlarm(to: "b"), to: id)) }
         let actor = ActorAddress(kind: Pigeon.kind, id: "full")
         let large = AddressedMessage(

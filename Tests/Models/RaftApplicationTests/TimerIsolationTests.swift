@@ -101,7 +101,7 @@ struct TimerIsolationTests {
     func heldTimer() throws {
         var replica = Replica(ActorGroup())
         try replica.apply(.init(Player.Plan(timers: [1]), to: "a"))
-        let holds = TimerHolds(names: ["player/timer"])
+        let holds = TimerQuarantine(names: ["player/timer"])
         _ = try replica.apply(content: .repair(replica.time, .guardedUpkeep(done: [], holds: holds, resumes: false)))
         #expect(replica.machine.context.timers.heldCount == 1)
         try replica.apply(.init(Player.Plan(timers: [1]), to: "a"))

@@ -217,7 +217,7 @@ struct ReplayTests {
 
     @Test("Only a clear no leaves the version free to rise")
     func holding() {
-        #expect(![nil, "", "0", "False", " no"].contains(where: Configuration.holdsVersion))
-        #expect(["1", "true", "2"].map(Configuration.holdsVersion) == [true, true, true])
+        #expect(![nil, "", "0", "False", " no"].contains(where: Configuration.pinsVersion))
+        #expect(["1", "true", "2"].map(Configuration.pinsVersion) == [true, true, true])
     }
 }

@@ -55,7 +55,7 @@ extension RaftNode {
 
     private func check(_ command: EncodedCommand) throws(RaftError) {
         try check(payloadBytes: command.payloadBytes)
-        guard let traps, traps.isHolding else { return }
+        guard let traps, traps.hasQuarantines else { return }
         // What hangs is the code that admits a client's command, which has run by now.
         let bytes = command.envelope[...] + command.bytes
         if let refusal = traps.refusal(of: bytes, for: Machine.self, ignoresHangs: true) { throw refusal }

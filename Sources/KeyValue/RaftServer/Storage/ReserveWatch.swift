@@ -11,12 +11,12 @@ final class ReserveWatch: Sendable {
         var room: (view: ReadView, byteCount: Int)?
         /// The cost of the removals that were admitted, and are not in that state.
         var admittedBytes = 0
-        var isLooking = false
+        var isPolling = false
     }
 
     /// The interval at which ``check()`` must be called.
     static let interval = Duration.milliseconds(250)
-    /// So that counting the keys of one removal does not hold up the node.
+    /// So that counting the keys of one removal does not delay the node.
     private static let maximumBytes = 16 << 20
 
     private let state = Locked(State())
@@ -55,21 +55,21 @@ final class ReserveWatch: Sendable {
         (try? StoreCommand(KeyValueCommand(decoding: payload)))?.onlyRemoves ?? false
     }
 
-    /// Looks at the state of a node whose disk is full, once it has applied its whole log. Call it on the node's loop.
+    /// Reads the state of a node whose disk is full, once it has applied its whole log. Call it on the node's loop.
     func check() {
-        guard let node = state.withLock({ $0.isLooking ? nil : $0.node }) else { return }
+        guard let node = state.withLock({ $0.isPolling ? nil : $0.node }) else { return }
         let (isFull, last) = node.withStatus { ($0.logShortage != nil, $0.last.index) }
         let admitted = state.withLock { state in
             if !isFull { (state.room, state.admittedBytes) = (nil, 0) }
-            state.isLooking = isFull
+            state.isPolling = isFull
             return state.admittedBytes
         }
         guard isFull else { return }
         node.readState(.atLeast(last), timeout: .seconds(2)) { [self] machine in
             let room = (try? machine.makeReadView()).map { ($0, machine.spareBytes) }
-            state.withLock { ($0.room, $0.admittedBytes, $0.isLooking) = (room, $0.admittedBytes - admitted, false) }
+            state.withLock { ($0.room, $0.admittedBytes, $0.isPolling) = (room, $0.admittedBytes - admitted, false) }
         } failure: { [self] _ in
-            state.withLock { ($0.room, $0.isLooking) = (nil, false) }
+            state.withLock { ($0.room, $0.isPolling) = (nil, false) }
         }
     }
 }

@@ -23,7 +23,7 @@ public struct ActorHooks<Machine: ReplicatedApplication>: Sendable {
     let part: @Sendable (Machine.Command) -> MessagePart
     let parts: @Sendable (AddressedMessage) -> [MessagePart]
     /// Whether each route of messages ends in this state machine.
-    let holdsAllGroups: @Sendable (Machine) -> Bool
+    let hasAllGroups: @Sendable (Machine) -> Bool
     /// Returns the version of the service for which a message waits, or throws why this program cannot apply it.
     let requiredVersion: @Sendable (AddressedMessage) throws -> UInt32
     /// Decodes and applies a client's message.
@@ -81,7 +81,7 @@ extension ActorGroup {
             receiver: { ActorAddress(kind: $0.kind.name, id: $0.id) },
             part: { part(of: $0) },
             parts: { parts(of: $0) },
-            holdsAllGroups: { $0.index == nil },
+            hasAllGroups: { $0.index == nil },
             requiredVersion: { try requiredVersion(of: $0) },
             apply: { try $0.apply(encoded: $1, at: &$2, in: &$3) },
             receive: { try $0.receive($1, answeringOn: $2, in: &$3) },

@@ -122,7 +122,7 @@ extension ActorGroup {
                 try group.table(of: kind).state(of: ActorID(id)) as Target?
             }
             let (own, birth) = (try state(of: kind.type), group.table(of: kind).birth(of: ActorID(id)))
-            let (context, failures) = (hosted.context, node.duties.failures)
+            let (context, failures) = (hosted.context, node.scheduler.failures)
             let first = ActorReport(host: node.raft.status.id.rawValue, exists: birth != nil)
             return {
                 var report = first

@@ -56,7 +56,7 @@ extension ActorReport {
     /// - Parameter birth: nil if the actor does not exist. The timers of a removed one never fire, but its effects still run.
     mutating func add<Service>(
         agenda context: ApplicationContext<ActorGroup<Service>>, of kind: String, _ id: ActorID, birth: UInt64?,
-        failures: [EffectID: DutyRules.Failure]
+        failures: [EffectID: SchedulerRules.Failure]
     ) {
         let set = birth.map(context.timers.records(of:)) ?? []
         timers = (set.filter(\.isHeld) + set.filter { !$0.isHeld }).prefix(Self.maximumItemCount).map {

@@ -53,7 +53,7 @@ struct AddressedMessage: Sendable {
 
     /// Why a leader must not propose it; nil if it may. A hang in `allows` does not count, because messages do not ask that.
     func hold(in traps: ReplicaTraps?) -> RaftError? {
-        guard let traps, traps.isHolding else { return nil }
+        guard let traps, traps.hasQuarantines else { return nil }
         return traps.refusal(of: decodingSubject) ?? traps.refusal(of: subject, ignoresHangs: true)
     }
 

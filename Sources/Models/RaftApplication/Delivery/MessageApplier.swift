@@ -3,7 +3,7 @@ internal import Raft
 /// Applies the entries for messages between actors, on every replica.
 final class MessageApplier<Machine: ReplicatedApplication>: Sendable {
     /// Whether each route ends in this state machine.
-    let holdsAllGroups: Bool
+    let hasAllGroups: Bool
     /// Hears that a snapshot has taken its view of the state.
     let onSnapshot = LockedFunction<Void>()
     let actors: ActorHooks<Machine>
@@ -12,7 +12,7 @@ final class MessageApplier<Machine: ReplicatedApplication>: Sendable {
 
     init(_ actors: ActorHooks<Machine>, of application: Machine) {
         self.actors = actors
-        holdsAllGroups = actors.holdsAllGroups(application)
+        hasAllGroups = actors.hasAllGroups(application)
     }
 
     /// From now on, tells `limit` how long each message takes.

@@ -77,11 +77,11 @@ final class MessageReceiver<Machine: ReplicatedApplication>: BatchReceiver {
     var isPaused: Bool { currentPause.withLock { $0.isActive } }
 
     func progress(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void) {
-        look(failing: done) { machine, _ in done(.success(machine.context.messageStore.progress)) }
+        readState(failing: done) { machine, _ in done(.success(machine.context.messageStore.progress)) }
     }
 
     func pause(_ done: @escaping @Sendable (Result<DeliveryProgress, RaftError>) -> Void) {
-        look(failing: done) { [self] machine, node in
+        readState(failing: done) { [self] machine, node in
             let progress = machine.context.messageStore.progress
             // A service without such messages is saved group by group, and would not end the pause.
             if !progress.isEmpty {
@@ -98,7 +98,7 @@ final class MessageReceiver<Machine: ReplicatedApplication>: BatchReceiver {
 
     func saveAndResume(_ done: @escaping @Sendable (Result<SnapshotManifest, RaftError>) -> Void) {
         let number = currentPause.withLock { $0.number }
-        look(failing: done) { [self] machine, node in
+        readState(failing: done) { [self] machine, node in
             machine.messageApplier?.onSnapshot.set { [weak self] in self?.resume(number) }
             node.triggerSnapshot { [self] result in
                 resume(number)
@@ -119,7 +119,7 @@ final class MessageReceiver<Machine: ReplicatedApplication>: BatchReceiver {
         onResume(())
     }
 
-    private func look<Value>(
+    private func readState<Value>(
         failing done: @escaping @Sendable (Result<Value, RaftError>) -> Void,
         _ body: @escaping @Sendable (borrowing HostedApplication<Machine>, RaftNode<HostedApplication<Machine>>) -> Void
     ) {

@@ -72,7 +72,7 @@ final class MessageSender<Machine: ReplicatedApplication>: Sendable {
         for warning in warnings { logger.warning("\(warning)") }
 
         let transport = receiver.transport
-        guard transport != nil || applier.holdsAllGroups, let term = leadership.withLock({ $0?.term }) else { return }
+        guard transport != nil || applier.hasAllGroups, let term = leadership.withLock({ $0?.term }) else { return }
         // Under the lock, so that it cannot undo the reset at the end of the term.
         withRules(of: term) { _ in receiver.pressure.update(from: store) }
         if store.unlogged.size.count > 0 { log(store.unlogged, in: term) }
@@ -108,7 +108,7 @@ final class MessageSender<Machine: ReplicatedApplication>: Sendable {
         guard let node else { return }
         let traps = node.traps
         let conditions = RedeliveryRules.Conditions(
-            holdsRevision: traps?.holdsRevision ?? 0, maximumCount: receiver.batchLimit.limit,
+            quarantineRevision: traps?.quarantineRevision ?? 0, maximumCount: receiver.batchLimit.limit,
             skippedEntries: node.settings.skippedEntries
         ) { parked in
             // A decoder that is only slow may return without a change of the holds, so such a message is tried again.

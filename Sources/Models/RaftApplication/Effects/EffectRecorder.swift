@@ -37,7 +37,7 @@ final class EffectRecorder<Machine: ReplicatedApplication>: Sendable {
         let command = HostedCommand<Machine.Command>(.effects(.unstamped, part), requiredVersion: Machine.firstVersion)
         node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             guard result.failure != nil else { return propose(parts.dropFirst(), in: term) }
-            loop.after(DutyRules.pauses.lowerBound, Block { [self] in end(term) })
+            loop.after(SchedulerRules.pauses.lowerBound, Block { [self] in end(term) })
         }
     }
 

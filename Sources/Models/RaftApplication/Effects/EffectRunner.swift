@@ -73,7 +73,7 @@ package struct EffectRunner: Sendable {
         await body()
         queue.continuation.finish()
         worker.cancel()
-        await wait(for: ends, atMost: DutyRules.grace)
+        await wait(for: ends, atMost: SchedulerRules.grace)
     }
 
     /// Waits for the end of a stream, also if the caller is cancelled and the node's loop has ended.

@@ -7,7 +7,7 @@ package import Raft
 package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngine {
     package let raft: RaftNode<HostedApplication<Machine>>
     package let state: ReplicatedState<Machine>
-    let duties: Duties<Machine>
+    let scheduler: LeaderScheduler<Machine>
     let clock: NodeTime
     private let readerCheck: ReaderCheck<Machine>?
     let measurement = Locked(StateMeasurement())
@@ -67,7 +67,7 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
             raft.stateWaiters.withLock { $0 = waiters }
         }
         state = raft.state.part { $0.application }
-        duties = Duties(
+        scheduler = LeaderScheduler(
             raft, clock, configuration, pressure: pressure, readerCheck: readerCheck, traces: traces, logger: logger)
     }
 
@@ -94,7 +94,8 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
 
     /// Why a message must not enter the log: another release cannot decode it, or the parked ones leave no room. Nil if it may.
     package func admissionRefusal(of command: Machine.Command) -> RaftError? {
-        readerCheck?.refusal(of: command, at: raft) ?? duties.receiver?.pressure.refusal(of: command, for: Machine.self)
+        readerCheck?.refusal(of: command, at: raft)
+            ?? scheduler.receiver?.pressure.refusal(of: command, for: Machine.self)
     }
 
     package func outlineSubject(ofCommand bytes: ArraySlice<UInt8>) -> String? {
@@ -161,24 +162,26 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
 
     /// - Returns: false if another one is set already.
     @discardableResult
-    package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool { duties.setPerformer(performer) }
+    package func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool {
+        scheduler.setPerformer(performer)
+    }
 
     /// Offers the performer the effects that it has refused again.
-    package func resumeEffects() { duties.resumeEffects() }
+    package func resumeEffects() { scheduler.resumeEffects() }
 
     /// Without one, only a node that holds all actors delivers their messages.
     package func setTransport(_ transport: any BatchTransport) {
-        duties.receiver?.transport = transport
-        duties.lookSoon()
+        scheduler.receiver?.transport = transport
+        scheduler.pollSoon()
     }
 
-    package var batchReceiver: (any BatchReceiver)? { duties.receiver }
+    package var batchReceiver: (any BatchReceiver)? { scheduler.receiver }
 
     /// Nil unless this node leads.
-    package var agendaStatus: AgendaStatus? { duties.status }
+    package var agendaStatus: AgendaStatus? { scheduler.status }
 
-    /// The application's metrics. Those of its duties are 0 unless this node leads.
-    package var gauges: [String: Double] { duties.gauges.merging(stateSize?.gauges ?? [:]) { $1 } }
+    /// The application's metrics. Those of its scheduler are 0 unless this node leads.
+    package var gauges: [String: Double] { scheduler.gauges.merging(stateSize?.gauges ?? [:]) { $1 } }
 }
 
 extension RaftNode where Machine: ReplicatedApplication {

@@ -8,7 +8,7 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
     /// Nil unless it holds actors.
     let messageApplier: MessageApplier<Machine>?
 
-    /// So that one entry does not hold up the commands behind it.
+    /// So that one entry does not delay the commands behind it.
     static var maximumTimersPerEntry: Int { 1000 }
 
     package init(_ application: Machine) {
@@ -137,8 +137,8 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
         case .repair(let time, let repair):
             context.begin(id, at: time, for: nil)
             try context.apply(repair)
-            if case .guardedUpkeep(let done, let holds, _) = repair {
-                try keepUp(done: done, holds: holds, noting: part)
+            if case .guardedUpkeep(let done, let quarantine, _) = repair {
+                try keepUp(done: done, quarantine: quarantine, noting: part)
             }
             return .upkeep
         case .messages(let time, let entry):
@@ -157,14 +157,14 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
             return .upkeep
         case .upkeep(let time, let done):
             context.begin(id, at: time, for: nil)
-            try keepUp(done: done, holds: TimerHolds(), noting: part)
+            try keepUp(done: done, quarantine: TimerQuarantine(), noting: part)
             return .upkeep
         }
     }
 
     /// Forgets the effects that are done, and fires the timers that are due.
     private mutating func keepUp(
-        done: [EffectID], holds: TimerHolds, noting part: ((@Sendable () -> TrapSubject)?) -> Void
+        done: [EffectID], quarantine: TimerQuarantine, noting part: ((@Sendable () -> TrapSubject)?) -> Void
     ) throws {
         context.finishEffects(done)
         if !context.earlier.keepsKeysInUpkeep { context.keys.forget(through: context.now) }
@@ -175,7 +175,7 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
             guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
             part { TrapSubject(timer: timer, of: Machine.self) }
             defer { part(nil) }
-            if holds.contains(timer, of: Machine.self) {
+            if quarantine.contains(timer, of: Machine.self) {
                 context.timers.set(timer, at: .trapped)
                 continue
             }

@@ -16,7 +16,7 @@ enum AgendaRepair: ReplicatedCommand, Codable {
     /// Stands for a `giveUp` that has trapped, and is never in a log.
     case passedGiveUp(EffectID)
     /// An upkeep entry that puts held timers aside instead of firing them.
-    case guardedUpkeep(done: [EffectID], holds: TimerHolds, resumes: Bool)
+    case guardedUpkeep(done: [EffectID], holds: TimerQuarantine, resumes: Bool)
 }
 
 extension LeaderTime {

@@ -6,7 +6,7 @@ package struct AgendaStatus: Sendable {
     package var heldEffectCount = 0
     /// How far the time is ahead of the clocks of a quorum.
     package var offset = Duration.zero
-    var failures: [EffectID: DutyRules.Failure] = [:]
+    var failures: [EffectID: SchedulerRules.Failure] = [:]
     var skews: [(member: NodeID, skew: Duration)] = []
     var hasPerformer = true
     /// Of the messages between actors: those that are not known to have arrived, and those that could not be delivered.

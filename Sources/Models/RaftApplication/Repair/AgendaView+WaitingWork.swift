@@ -14,7 +14,7 @@ extension AgendaView {
     /// Returns the first `limit` items, and the number of all.
     package func waitingWork(limit: Int) -> (items: [WaitingWork], count: Int) {
         let store = context.messageStore
-        let effects = node.duties.heldEffects.sorted { $0.key < $1.key }
+        let effects = node.scheduler.heldEffects.sorted { $0.key < $1.key }
         var items: [WaitingWork] = []
         if !store.held.isEmpty {
             let text = "replies and undelivered messages: \(store.held.count)"

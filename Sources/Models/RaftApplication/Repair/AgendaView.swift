@@ -33,7 +33,7 @@ package struct AgendaView<Machine: ReplicatedApplication>: Sendable {
 
     /// Failing effects come first.
     package func effects(limit: Int) -> [(id: EffectID, value: String, failureCount: Int, problem: String?)] {
-        let (ids, failures) = (effectIDs, node.duties.failures)
+        let (ids, failures) = (effectIDs, node.scheduler.failures)
         return (ids.filter { failures[$0] != nil } + ids.filter { failures[$0] == nil }).prefix(limit).map {
             ($0, context.effects.text(of: $0), failures[$0]?.count ?? 0, failures[$0]?.reason)
         }
@@ -54,8 +54,8 @@ package struct AgendaView<Machine: ReplicatedApplication>: Sendable {
         // Without a timeout: the reset must last until the entry is applied or the term is over.
         node.raft.proposeUncounted(entry, options: ProposalOptions(term: term)) { [node] result in
             if isReset { node.clock.endReset() }
-            if case .success = result, case .upkeep(_, let ids) = entry.content { node.duties.dropped(ids) }
-            node.duties.lookSoon()
+            if case .success = result, case .upkeep(_, let ids) = entry.content { node.scheduler.dropped(ids) }
+            node.scheduler.pollSoon()
             if case .failure(let error) = result { done(error) } else { done(nil) }
         }
     }

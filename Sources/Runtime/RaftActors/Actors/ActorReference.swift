@@ -50,7 +50,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
             }
         } catch {
             var error = error
-            // A hold refuses the message before its key is looked up.
+            // A quarantine refuses the message before its key is looked up.
             if key != nil, error.code == .refused, error.reason == .held {
                 error = RaftClientError(
                     .outcomeUnknown, "an earlier message with this key may have been applied; \(error.message)",

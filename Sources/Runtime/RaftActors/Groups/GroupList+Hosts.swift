@@ -51,7 +51,7 @@ extension GroupList {
 }
 
 extension RaftNode {
-    /// Nil also while snapshots are held after a trap, because that hold says more.
+    /// Nil also while snapshots are quarantined after a trap, because that says more.
     fileprivate var snapshotFailure: String? {
         guard traps?.refusal(of: .savingState) == nil else { return nil }
         return withStatus { status in status.snapshotProblem.map { "host \(status.id) makes no snapshots: \($0)" } }

@@ -233,7 +233,7 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
             thread.post(Block { replays.flush(for: log) })
         }
         if let shared { shared.serve(admin: GroupService(host, replicas, clients, shared).table) }
-        let reportHolds = services.learnHolds { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
+        let reportQuarantines = services.learnQuarantines { [weak host] in host.map { HoldExchange.Cluster(of: $0) } }
         await resources.wait { started in
             host.start(hooks) { started(()) }
             // By then it has recalled the other hosts.
@@ -244,7 +244,7 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         } else {
             shared?.repeatForMetrics { [replicas] in replicas.measureStates() }
         }
-        reportHolds()
+        reportQuarantines()
         shared?.maintain(
             HostStore(host: host, replicas: replicas, memory: memory, disk: resources.loops.disk, backups: backups))
     }

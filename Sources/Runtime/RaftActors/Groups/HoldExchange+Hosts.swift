@@ -3,7 +3,7 @@ extension HoldExchange.Cluster {
     package init(of host: GroupHost<some StateMachine>) {
         let version = host.template.applicationVersion
         // Only the end of a hold depends on the version, and a host may have thousands of groups.
-        let isAsked = host.template.environment.traps?.isHolding == true
+        let isAsked = host.template.environment.traps?.hasQuarantines == true
         let isInForce =
             isAsked
             && host.allGroups.values.allSatisfy { group in

@@ -24,7 +24,7 @@ public protocol ActorProgram: ActorService {
     /// Runs on every host once it has started. Set the handlers of effects here, and do any other work.
     ///
     /// The groups may have no leaders yet. The host continues if this returns. It exits with 1 if this throws, unless
-    /// the error is a hold after a trap. After the refusal of a message that has to wait for a rollout, it is called again
+    /// the error is a quarantine after a trap. After the refusal of a message that has to wait for a rollout, it is called again
     /// every few seconds. A signal to stop cancels it, and the host serves until it has ended.
     ///
     /// Under `dev` all hosts share a machine, so derive a port of your own from `host.id`.

@@ -25,8 +25,8 @@ extension MachineCall {
                 do throws(RPCStatus) {
                     // Decoding an oversized command can take so long that it counts as a hang.
                     try node.check(commandBytes: request.command.count)
-                    if let held = traps?.refusal(of: request.command, for: Machine.self) {
-                        throw RPCStatus(held)
+                    if let refusal = traps?.refusal(of: request.command, for: Machine.self) {
+                        throw RPCStatus(refusal)
                     }
                     var command = try admit(request, noting: &decoded, buffer: &buffer)
                     if wantsIDs { command.entry = entries[position] }

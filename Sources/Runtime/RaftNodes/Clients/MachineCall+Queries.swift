@@ -82,7 +82,7 @@ extension MachineCall {
                     type = try service.rules.query(named: request.name, in: group)
                     last = (request.name, type)
                 }
-                if let held = scope.refusal(at: position) { throw RPCStatus(held) }
+                if let refusal = scope.refusal(at: position) { throw RPCStatus(refusal) }
                 admitted.append(.admitted(try type.admit(request.query, request.known, client, group)))
             } catch {
                 let status = (error as? ClientRefusal).map { self.status(for: $0) } ?? RPCStatus(ending: error)
@@ -101,12 +101,12 @@ extension MachineCall {
 
         /// Nil if the client has the answer.
         ///
-        /// - Parameter hold: the query may have waited since before it.
-        func answer(from machine: borrowing Machine, unless hold: RaftError?) -> Answer? {
+        /// - Parameter quarantine: the query may have waited since before it.
+        func answer(from machine: borrowing Machine, unless quarantine: RaftError?) -> Answer? {
             switch self {
             case .refused(let status): return .refused(status)
             case .admitted(let query):
-                if let hold { return .refused(RPCStatus(hold)) }
+                if let quarantine { return .refused(RPCStatus(quarantine)) }
                 do { return try query.answering(machine).map { .found($0) } } catch {
                     return .refused(RPCStatus(refusing: "\(error)"))
                 }

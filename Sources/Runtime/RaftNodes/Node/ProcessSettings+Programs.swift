@@ -35,7 +35,7 @@ extension ProcessSettings {
         self.tls = tls
         self.options = options
         resolvePaths()
-        node.raisesClusterVersion = !Configuration.holdsVersion(
+        node.raisesClusterVersion = !Configuration.pinsVersion(
             getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })
         configure(&node)
         guard node.id == id, node.cluster == cluster else {
@@ -48,8 +48,8 @@ extension ProcessSettings {
 }
 
 extension Configuration {
-    /// Whether this value of `RAFT_HOLD_CLUSTER_VERSION` holds. An unclear one does, because raising cannot be undone.
-    static func holdsVersion(_ value: String?) -> Bool {
+    /// Whether this value of `RAFT_HOLD_CLUSTER_VERSION` pins the version. An unclear one does, because raising cannot be undone.
+    static func pinsVersion(_ value: String?) -> Bool {
         !["", "0", "false", "no", "off"].contains((value ?? "").lowercased().filter { $0.isLetter || $0.isNumber })
     }
 }

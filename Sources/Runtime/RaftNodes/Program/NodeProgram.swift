@@ -36,7 +36,7 @@ public protocol NodeProgram: StateMachine {
     /// Runs on every node once it has started, except on a witness. Do the program's own work here.
     ///
     /// There may be no leader yet. The node continues if this returns. It exits with 1 if this throws, unless the error is
-    /// a hold after a trap. After `unsupportedByMembers`, as during a rollout, it is called again every few seconds.
+    /// a quarantine after a trap. After `unsupportedByMembers`, as during a rollout, it is called again every few seconds.
     /// A signal to stop cancels it, and the node serves until it has ended. If it has not ended after 5 s, the node
     /// warns and transfers its leadership, or exits with 1 if it has already failed.
     ///

@@ -43,7 +43,7 @@ package final class SnapshotReads: Sendable {
     package var openCount: Int { readings.withLock { $0.count } }
 
     /// Opens a snapshot that is about to be read. Two newer ones could remove it before its first piece is requested.
-    func hold(_ id: SnapshotID) { loop.post(Block { [self] in _ = try? reader(of: id) }) }
+    func keepOpen(_ id: SnapshotID) { loop.post(Block { [self] in _ = try? reader(of: id) }) }
 
     /// Reads one piece of up to ``pieceBytes`` bytes. At or after the end of the snapshot, the piece is empty.
     ///

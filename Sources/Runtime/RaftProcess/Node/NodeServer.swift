@@ -152,10 +152,10 @@ package final class NodeServer: Sendable {
         let newest = try? ClusterConfiguration.newest(recovered.configurations, snapshot: snapshot)
         var others = newest?.addresses.merging(configuration.addresses) { $1 } ?? [:]
         others[configuration.id] = nil
-        let reportHolds = shared.learnHolds { [weak node] in node.flatMap { HoldExchange.Cluster(of: $0) } }
+        let reportQuarantines = shared.learnQuarantines { [weak node] in node.flatMap { HoldExchange.Cluster(of: $0) } }
         shared.revocations.exchange.fetch(
             from: others, shared.routes, on: shared.loop.eventLoop, limits: shared.settings.limits)
-        reportHolds()
+        reportQuarantines()
         shared.server.announce { [weak node] in node?.generation }
         shared.releaseClients(afterHearing: others.count)
         shared.server.serve(.client, own.clients)

@@ -84,7 +84,7 @@ extension ProcessServices {
     ///
     /// - Parameter cluster: called on the nodes' loop; returns nil while the members are not known.
     /// - Returns: what begins this process's own reports. Call it once the replicas have started.
-    package func learnHolds(in cluster: @escaping @Sendable () -> HoldExchange.Cluster?) -> () -> Void {
+    package func learnQuarantines(in cluster: @escaping @Sendable () -> HoldExchange.Cluster?) -> () -> Void {
         guard let holds = traps.withLock({ $0 }).map(HoldExchange.init) else { return {} }
         holds.onNews.set { [weak holds, nodeLoop, fileLoop] in
             guard let holds else { return }

@@ -155,7 +155,7 @@ extension AdminService {
     private func makeSnapshot(_ request: TriggerSnapshotRequest, for call: ServerCall) {
         let build: @Sendable () -> Void = {
             node.triggerSnapshot { built in
-                if request.mustBeComplete, case .success(let manifest) = built { snapshots.hold(manifest.id) }
+                if request.mustBeComplete, case .success(let manifest) = built { snapshots.keepOpen(manifest.id) }
                 Self.answer(call, built)
             }
         }

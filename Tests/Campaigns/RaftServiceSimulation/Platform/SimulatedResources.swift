@@ -97,7 +97,7 @@ final class SimulatedResources: HostResources, ProcessServices, @unchecked Senda
         every(HoldExchange.interval, atOnce: true) {
             // Reports between hosts that hold nothing change nothing, and would only slow the simulation.
             let isFirst = !hasAsked.withLock { exchange(&$0, with: true) }
-            for other in host.knownHosts where isFirst || ledger.isHolding {
+            for other in host.knownHosts where isFirst || ledger.hasQuarantines {
                 calls.call(other, PeerMethods.revocations, holds.report(for: other), within: .seconds(2)) { answer in
                     if let report = try? answer.get() { holds.receive(report, from: other) }
                 }

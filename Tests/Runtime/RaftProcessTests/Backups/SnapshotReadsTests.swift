@@ -51,7 +51,7 @@ struct SnapshotReadsTests {
     @Test("A snapshot that was made for a backup can be read although newer ones have pushed it out")
     func held() throws {
         try add(1)
-        reads.hold(Self.id(1))
+        reads.keepOpen(Self.id(1))
         loop.run()
         try add(2)
         try add(3)

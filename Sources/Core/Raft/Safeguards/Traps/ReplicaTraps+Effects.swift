@@ -15,7 +15,7 @@ extension ReplicaTraps {
     /// After a trap outside all scopes, a trial begins without a pause, and no other effect begins during it. Otherwise newer
     /// effects with the same bug would end each process before the trial, or have the wrong effect blamed.
     ///
-    /// - Throws: if it must wait for another ``holdsRevision``.
+    /// - Throws: if it must wait for another ``quarantineRevision``.
     package func begin(effect subject: TrapSubject) throws(RaftError) -> EffectMark {
         if let refusal = refusal(of: subject) { throw refusal }
         let work = ProcessEnd.Work(cluster: cluster, subject: subject)

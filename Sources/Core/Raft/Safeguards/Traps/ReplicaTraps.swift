@@ -41,15 +41,15 @@ package final class ReplicaTraps: @unchecked Sendable {
         self.init(ledger, cluster: cluster, node: node, hasReplica: false)
     }
 
-    package var isHolding: Bool { ledger.isHolding }
+    package var hasQuarantines: Bool { ledger.hasQuarantines }
     package var isVersionInForce: Bool { versionInForce.load(ordering: .relaxed) >= programVersion }
     package var isWaiting: Bool { wait.withLock { $0 != nil } }
 
     /// Changes whenever a hold begins or ends.
-    package var holdsRevision: Int { ledger.revision.load(ordering: .acquiring) }
+    package var quarantineRevision: Int { ledger.revision.load(ordering: .acquiring) }
 
-    /// Calls `body` on any thread after each change of ``holdsRevision``. A group has one observer.
-    package func observeHolds(_ body: @escaping @Sendable () -> Void) {
+    /// Calls `body` on any thread after each change of ``quarantineRevision``. A group has one observer.
+    package func observeQuarantines(_ body: @escaping @Sendable () -> Void) {
         ledger.observers.withLock { $0[cluster] = Block(body) }
     }
 
@@ -77,14 +77,14 @@ package final class ReplicaTraps: @unchecked Sendable {
     package func refusal(
         of subject: @autoclosure () -> TrapSubject, ignoresHangs: Bool = false
     ) -> RaftError? {
-        guard ledger.isHolding else { return nil }
+        guard ledger.hasQuarantines else { return nil }
         return ledger.hold(of: subject(), in: cluster, ignoresHangs: ignoresHangs)?.refusal
     }
 
     package func refusal<Machine: StateMachine>(
         of bytes: ArraySlice<UInt8>, for _: Machine.Type, ignoresHangs: Bool = false
     ) -> RaftError? {
-        guard ledger.isHolding else { return nil }
+        guard ledger.hasQuarantines else { return nil }
         let subject = TrapSubject(bytes, of: Machine.Command.self)
         return subject.activity == .command ? refusal(of: subject, ignoresHangs: ignoresHangs) : nil
     }

@@ -76,8 +76,8 @@ package final class TrapLedger: Sendable {
     }
 
     var all: [Trap] { traps.withLock { $0 } }
-    package var isHolding: Bool { holdsAny.load(ordering: .acquiring) }
-    package var held: [Trap] { isHolding ? all.filter(isHeld) : [] }
+    package var hasQuarantines: Bool { holdsAny.load(ordering: .acquiring) }
+    package var held: [Trap] { hasQuarantines ? all.filter(isHeld) : [] }
 
     /// Whether this build has ever caused a hold, as far as the ledger remembers.
     var hasHeldOwnBuild: Bool { all.contains { $0.build == build && $0.state != .suspected } }

@@ -131,7 +131,7 @@ package final class MessageQueue<Message: Sendable>: Sendable {
     ///   - make: Makes the new message, and returns the group that others may join. Called under the mailbox's lock.
     @inline(__always)
     func offer(
-        count: Int, join: (CommandGroup) -> Bool, orHoldBack make: () -> (Message, CommandGroup?)
+        count: Int, join: (CommandGroup) -> Bool, orDelay make: () -> (Message, CommandGroup?)
     ) -> (offer: Offer, isNew: Bool) {
         contents.lock()
         guard !contents.value.isClosed, count <= maximumCount - contents.value.count else {

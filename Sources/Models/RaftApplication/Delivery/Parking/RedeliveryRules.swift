@@ -9,7 +9,7 @@ struct RedeliveryRules {
     /// What the leader knows besides the replicated state.
     struct Conditions {
         /// Changes with the holds.
-        var holdsRevision = 0
+        var quarantineRevision = 0
         /// How many messages may be proposed at a time.
         var maximumCount = SenderRules.maximumBatch.count
         /// The entries that an operator has skipped.
@@ -36,9 +36,9 @@ struct RedeliveryRules {
     private var turns = Deque<UInt64>()
     /// The pairs whose first message was left out. They go last, so that the others have arrived if it traps again.
     private var lastTurns = Deque<UInt64>()
-    /// First messages that are held at ``holdsRevision``.
+    /// First messages that are held at ``quarantineRevision``.
     private var held: Set<MessagePosition> = []
-    private var holdsRevision: Int?
+    private var quarantineRevision: Int?
     /// The ``ParkedMessages/revision`` of the last search; nil if another is needed anyway.
     private var searchedRevision: Int?
     private var maySearch = true
@@ -47,8 +47,8 @@ struct RedeliveryRules {
     mutating func step(_ parked: ParkedMessages, _ conditions: Conditions) -> Step {
         var step = Step()
         guard openCount == 0 else { return step }
-        if holdsRevision != conditions.holdsRevision {
-            holdsRevision = conditions.holdsRevision
+        if quarantineRevision != conditions.quarantineRevision {
+            quarantineRevision = conditions.quarantineRevision
             held = []
             searchedRevision = nil
         }

@@ -24,7 +24,7 @@ struct HoldExchangeTests {
         }
     }
 
-    private var holderCount: Int { hosts.count { $0.traps.isHolding } }
+    private var holderCount: Int { hosts.count { $0.traps.hasQuarantines } }
 
     @Test(
         "Traps for three actors hold the name everywhere, until an operator ends that",
@@ -54,7 +54,7 @@ struct HoldExchangeTests {
         exchange.onNews.set { [weak exchange] in exchange?.learn(in: cluster) }
         hosts[0].exchange.receive(exchange.report(for: 1), from: 2)
         exchange.receive(hosts[0].exchange.report(for: 2), from: 1)
-        #expect(new.traps.isHolding == (generationOffset == 0))
+        #expect(new.traps.hasQuarantines == (generationOffset == 0))
     }
 
     @Test("A divergence holds nothing, and stays reported everywhere until an operator clears it")
@@ -143,7 +143,7 @@ struct HoldExchangeTests {
         hosts[2].traps.record(.redeem("bob"), at: nil)
         settle()
         try hosts[0].restart(build: "b")
-        #expect(hosts.map(\.traps.isHolding) == [false, false, true])
+        #expect(hosts.map(\.traps.hasQuarantines) == [false, false, true])
     }
 
     @Test("A report carries no promise, and a cut one is refused")

@@ -48,7 +48,7 @@ struct ProcessEndTests {
             beginEntry(index)
             try machine.restart()
         }
-        #expect(standings == [.unfinished] && !machine.traps.isHolding)
+        #expect(standings == [.unfinished] && !machine.traps.hasQuarantines)
         #expect(pause { machine.traps.delays(LogID(term: 1, index: 5)) } == .seconds(2))
     }
 
@@ -87,13 +87,13 @@ struct ProcessEndTests {
     func killedInEffect() throws {
         for (seconds, returns) in [(0, false), (0, false), (2, false), (4, false), (8, true), (0, false)] {
             var mark: ReplicaTraps.EffectMark?
-            let revision = machine.traps.holdsRevision
+            let revision = machine.traps.quarantineRevision
             let waited = pause {
                 mark = try? machine.traps.begin(effect: large)
                 return mark == nil
             }
-            #expect(waited == .seconds(seconds) && !machine.traps.isHolding)
-            #expect((machine.traps.holdsRevision > revision) == (seconds > 0))
+            #expect(waited == .seconds(seconds) && !machine.traps.hasQuarantines)
+            #expect((machine.traps.quarantineRevision > revision) == (seconds > 0))
             if returns { machine.traps.end(try #require(mark)) }
             try machine.restart()
         }
@@ -108,7 +108,7 @@ struct ProcessEndTests {
     @Test("The second trap in a callback holds the effect that was running during both, on all members")
     func callback() throws {
         try trapOutsideScopes(during: large)
-        #expect(!machine.traps.isHolding)
+        #expect(!machine.traps.hasQuarantines)
         try trapOutsideScopes(during: large, small)
         #expect(machine.holds(large) && !machine.holds(small))
         #expect(machine.traps.ledger.held.map(\.state) == [.shared])
@@ -120,14 +120,14 @@ struct ProcessEndTests {
             try trapOutsideScopes(during: large)
             machine.traps.end(try machine.traps.begin(effect: large))
         }
-        #expect(!machine.traps.isHolding)
+        #expect(!machine.traps.hasQuarantines)
     }
 
     @Test("After traps in a callback, several suspects run alone and at once, so that only the culprit is held")
     func callbackAmongOthers() throws {
         let newer = TrapSubject.redeem("newer", as: .effect)
         for _ in 1...2 { try trapOutsideScopes(during: small, large) }
-        #expect(!machine.traps.isHolding)
+        #expect(!machine.traps.hasQuarantines)
         let first = try machine.traps.begin(effect: small)
         for _ in 0...Int(.seconds(60) / HangWatch.interval) { machine.traps.ledger.tick() }
         for other in [large, newer] { #expect(throws: RaftError.self) { try machine.traps.begin(effect: other) } }
@@ -145,9 +145,9 @@ struct ProcessEndTests {
         for _ in 1...4 { machine.traps.ledger.tick() }
         _ = try machine.traps.begin(effect: small)
         #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
-        let revision = machine.traps.holdsRevision
+        let revision = machine.traps.quarantineRevision
         for _ in 0...Int(.seconds(10) / HangWatch.interval) { machine.traps.ledger.tick() }
-        #expect(machine.traps.holdsRevision > revision)
+        #expect(machine.traps.quarantineRevision > revision)
         _ = try machine.traps.begin(effect: large)
     }
 
@@ -158,11 +158,11 @@ struct ProcessEndTests {
             try machine.restart()
         }
         for _ in 1...4 { machine.traps.ledger.tick() }
-        let revision = machine.traps.holdsRevision
+        let revision = machine.traps.quarantineRevision
         let first = try machine.traps.begin(effect: small)
         #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }
         machine.traps.end(first)
-        #expect(machine.traps.holdsRevision > revision)
+        #expect(machine.traps.quarantineRevision > revision)
         _ = try machine.traps.begin(effect: large)
         try machine.restart()
         #expect(throws: RaftError.self) { try machine.traps.begin(effect: large) }

@@ -181,10 +181,10 @@ struct TrapLedgerTests {
             for _ in 1...2 {
                 traps.learn(Self.query("ann").after(failure), number: number, build: "a")
                 for _ in 0..<2 * seconds { traps.ledger.tick() }
-                #expect(traps.isHolding)
+                #expect(traps.hasQuarantines)
             }
             traps.ledger.tick()
-            #expect(!traps.isHolding)
+            #expect(!traps.hasQuarantines)
         }
     }
 

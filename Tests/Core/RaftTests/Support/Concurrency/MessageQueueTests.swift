@@ -59,7 +59,7 @@ struct MailboxTests {
     private func group(_ number: Int, count: Int = 1, in mailbox: MessageQueue<Int>) -> Bool? {
         let (offer, isNew) = mailbox.offer(count: count) { _ in
             true
-        } orHoldBack: {
+        } orDelay: {
             (number, joinable)
         }
         return offer == .accepted ? isNew : nil

@@ -39,8 +39,8 @@ extension RaftNode {
         of command: Machine.Command, _ options: ProposalOptions
     ) async throws(RaftError) -> Machine.Output {
         try checkCancellation()
-        // The other path refuses commands that are held.
-        guard usesFastPath, traps?.isHolding != true else { return try await ownOutput(of: command, options) }
+        // The other path refuses commands that are quarantined.
+        guard usesFastPath, traps?.hasQuarantines != true else { return try await ownOutput(of: command, options) }
         let call = GroupedCall(count: 1, since: options.timeout == nil ? .zero : loop.now)
         offer(try encode(command, options), splits: Splits(start: nil, count: 0), call, options, trace: trace(options))
         await untilEnded(call)
@@ -101,7 +101,7 @@ extension RaftNode {
     private func offer(_ commands: [Machine.Command], _ options: ProposalOptions) -> BatchCalls {
         let since = options.timeout == nil ? .zero : loop.now
         let trace = trace(options)
-        let holds = traps?.isHolding == true ? traps : nil
+        let quarantines = traps?.hasQuarantines == true ? traps : nil
         let limits = groupLimits(for: options)
         var calls = BatchCalls()
         withUnsafeTemporaryAllocation(of: Int.self, capacity: min(commands.count, limits.count)) { ends in
@@ -121,7 +121,7 @@ extension RaftNode {
             for position in all.indices {
                 do throws(RaftError) {
                     let payload = try encode(all[position], options)
-                    if let refusal = holds?.refusal(of: payload[...], for: Machine.self) { throw refusal }
+                    if let refusal = quarantines?.refusal(of: payload[...], for: Machine.self) { throw refusal }
                     let fits = limits.allow(count: count + 1, payloadBytes: payloads.count + payload.count)
                     if !fits || trace != nil { offerPart() }
                     if payloads.isEmpty { payloads = payload } else { payloads.append(contentsOf: payload) }
@@ -151,7 +151,7 @@ extension RaftNode {
             else { return false }
             group.add(payloads, splits: splits, for: call, timeout: options.timeout)
             return true
-        } orHoldBack: {
+        } orDelay: {
             let deadline = options.timeout.map { GroupDeadline(timeout: $0, mailbox: mailbox, deadlines: deadlines) }
             let group = groupType.init(options, deadline: deadline, delay: batchDelay)
             group.add(payloads, splits: splits, for: call, timeout: options.timeout)

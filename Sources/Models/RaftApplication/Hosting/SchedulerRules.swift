@@ -1,12 +1,12 @@
 internal import Raft
 
 /// Decides, for one term of a leader, when it proposes an entry for timers and which effects it runs. Pure.
-struct DutyRules {
+struct SchedulerRules {
     /// What to do now.
     struct Step {
         /// Propose an entry that fires the due timers, and says that these effects are done.
         var upkeep: [EffectID]?
-        /// Whether that entry also resumes the timers whose hold has ended.
+        /// Whether that entry also resumes the timers whose quarantine has ended.
         var resumesTimers = false
         var start: [Attempt] = []
         /// The queue of each of these.
@@ -15,7 +15,7 @@ struct DutyRules {
         var giveUp: [(attempt: Attempt, failure: Failure)] = []
         /// Effects whose attempts have ignored their cancellation, and have lost their slots.
         var stuck: [EffectID] = []
-        /// Look again after this time, even if nothing is applied.
+        /// Poll again after this time, even if nothing is applied.
         var wake: Duration?
     }
     struct Attempt: Equatable {
@@ -55,12 +55,12 @@ struct DutyRules {
     private var earliestStart: Instant?
     private var stuckCounts: [EffectID: Int] = [:]
     private(set) var failures: [EffectID: Failure] = [:]
-    /// The effects that wait for the end of a hold, with its reason. They are in no queue.
-    private(set) var held: [EffectID: String] = [:]
-    /// The effects whose hold has ended since the last step.
+    /// The effects that wait for the end of a quarantine, with its reason. They are in no queue.
+    private(set) var suspended: [EffectID: String] = [:]
+    /// The effects whose quarantine has ended since the last step.
     private var resumed: [EffectID] = []
-    /// The holds that the last entry for timers has named; nil if they are not known.
-    private var proposedHolds: TimerHolds?
+    /// The quarantines that the last entry for timers has named; nil if they are not known.
+    private var proposedQuarantine: TimerQuarantine?
     private var beganAt: Instant?
     private var done: [EffectID] = []
     private var isProposing = false
@@ -78,10 +78,10 @@ struct DutyRules {
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
     ///   - mayGiveUp: false while the version that a limit needs is not in use. The effect is then repeated beyond its limit.
-    ///   - limits: asked once for each of the ``newEffects(in:)`` that is not held.
+    ///   - limits: asked once for each of the ``newEffects(in:)`` that is not suspended.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
-        slotCount: Int, timeout: Duration = .seconds(60), timerHolds: TimerHolds = TimerHolds(),
+        slotCount: Int, timeout: Duration = .seconds(60), timerQuarantine: TimerQuarantine = TimerQuarantine(),
         mayGiveUp: (EffectLimits) -> Bool = { _ in true },
         limits: (Machine.Effect, EffectID) -> EffectLimits = { effect, _ in Machine.limits(of: effect) }
     ) -> Step {
@@ -96,13 +96,13 @@ struct DutyRules {
         if !running.isEmpty { wake = min(wake ?? now + .seconds(1), now + .seconds(1)) }
         if !isProposing {
             let forTimers = nextUpkeep(context, isAhead: isAhead, now).map { now + min($0 - time, longestSleep) }
-            step.resumesTimers = context.timers.heldCount > 0 && timerHolds != proposedHolds
+            step.resumesTimers = context.timers.heldCount > 0 && timerQuarantine != proposedQuarantine
             if let wanted = done.isEmpty && !step.resumesTimers ? forTimers : now {
                 let due = max(wanted, proposesAfter ?? wanted)
                 if due <= now { step.upkeep = takeReport() } else { wake = min(wake ?? due, due) }
             }
         }
-        if step.upkeep != nil { proposedHolds = timerHolds }
+        if step.upkeep != nil { proposedQuarantine = timerQuarantine }
         if let wake, wakesAt.map({ $0 <= now || wake < $0 }) ?? true {
             wakesAt = wake
             step.wake = wake - now
@@ -140,20 +140,20 @@ struct DutyRules {
         failures[id] = nil
         stuckCounts[id] = nil
         ownLimits[id] = nil
-        held[id] = nil
+        suspended[id] = nil
     }
 
     /// Lets one of the ``newEffects(in:)`` wait, or one whose attempt the last step has asked for. That attempt does not count.
-    mutating func hold(_ id: EffectID, because reason: String) {
-        held[id] = reason
+    mutating func suspend(_ id: EffectID, because reason: String) {
+        suspended[id] = reason
         guard let attempt = running.removeValue(forKey: id) else { return }
         queues[attempt.limits.queue]?.freeSlot(isRetry: attempt.number > 1)
     }
 
-    /// Treats all held effects as new. The caller must hold again those that still have to wait.
-    mutating func resumeHeld() {
-        resumed += held.keys.sorted()
-        held = [:]
+    /// Treats all suspended effects as new. The caller must suspend again those that still have to wait.
+    mutating func resumeSuspended() {
+        resumed += suspended.keys.sorted()
+        suspended = [:]
     }
 
     /// Those that the next step puts into their queues.
@@ -179,7 +179,7 @@ struct DutyRules {
         guard context.effects.count > 0 else { return }
         for id in context.effects.inOrderOfRequests(newEffects(in: context)) {
             cursor = max(cursor ?? id, id)
-            guard held[id] == nil, let effect = context.effects[id] else { continue }
+            guard suspended[id] == nil, let effect = context.effects[id] else { continue }
             let limits = limitsOf(effect, id)
             queues[limits.queue, default: EffectQueue()].append(id)
             queues[limits.queue]?.maximumConcurrent = limits.maximumConcurrent
@@ -265,7 +265,7 @@ struct DutyRules {
         guard !isApplied else { return }
         done += report
         proposesAfter = now + Self.pauses.lowerBound
-        proposedHolds = nil
+        proposedQuarantine = nil
     }
 }
 

@@ -21,11 +21,11 @@ extension PendingEffects {
 }
 
 @Suite("The slots of effects")
-struct DutyRulesTests {
+struct SchedulerRulesTests {
     private var context = ApplicationContext<Reminders>()
-    private var rules = DutyRules(maximumReportCount: 10)
+    private var rules = SchedulerRules(maximumReportCount: 10)
 
-    private mutating func step(at seconds: Int, slotCount: Int) -> DutyRules.Step {
+    private mutating func step(at seconds: Int, slotCount: Int) -> SchedulerRules.Step {
         rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: slotCount, timeout: .seconds(10))
     }
 
@@ -97,7 +97,7 @@ struct DutyRulesTests {
     mutating func givingUp() throws {
         var context = ApplicationContext<Courier>()
         context.effects.appendLogged("brief", EffectID(index: 1, number: 0))
-        func step(_ rules: inout DutyRules, at seconds: Int) -> DutyRules.Step {
+        func step(_ rules: inout SchedulerRules, at seconds: Int) -> SchedulerRules.Step {
             rules.step(context, time: .unstamped, now: .seconds(seconds), slotCount: 4, timeout: .seconds(10))
         }
         let steps = (0...5).map { step(&rules, at: $0 * 100) }

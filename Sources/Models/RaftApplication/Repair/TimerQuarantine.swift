@@ -1,7 +1,7 @@
 internal import Raft
 
-/// The timers that an entry must not fire. Members learn of holds at different moments, so the leader puts its own into the log.
-struct TimerHolds: Codable, Equatable, Sendable {
+/// The timers that an entry must not fire. Members learn of quarantines at different moments, so the leader puts its own into the log.
+struct TimerQuarantine: Codable, Equatable, Sendable {
     /// Each is a `TrapSubject.key`.
     var keys: Set<String> = []
     /// Each is a `TrapSubject.family`.
@@ -19,7 +19,7 @@ struct TimerHolds: Codable, Equatable, Sendable {
     }
 }
 
-extension TimerHolds {
+extension TimerQuarantine {
     init(_ traps: ReplicaTraps) {
         let subjects = traps.holds.map(\.subject).filter { $0.activity == .timer }
         let names = Set(subjects.filter(\.isName).map(\.family))
@@ -28,18 +28,18 @@ extension TimerHolds {
 }
 
 extension ApplicationContext {
-    /// What a leader with this state and these holds puts into an entry for timers.
-    func timerHolds(adding holds: TimerHolds?) -> TimerHolds {
-        var holds = holds ?? TimerHolds()
+    /// What a leader with this state and these quarantines puts into an entry for timers.
+    func timerQuarantine(adding quarantines: TimerQuarantine?) -> TimerQuarantine {
+        var quarantines = quarantines ?? TimerQuarantine()
         let excess = messageStore.parked.usage.excess
-        if !excess.isEmpty { holds.full = excess }
-        return holds
+        if !excess.isEmpty { quarantines.full = excess }
+        return quarantines
     }
 
-    /// Makes the timers due whose hold has ended.
-    mutating func resumeTimers(except holds: TimerHolds) {
+    /// Makes the timers due whose quarantine has ended.
+    mutating func resumeTimers(except quarantines: TimerQuarantine) {
         for record in timers.heldRecords where record.due == LeaderTime.trapped.nanoseconds {
-            if !holds.contains(record.timer, of: Machine.self) { timers.set(record.timer, at: now) }
+            if !quarantines.contains(record.timer, of: Machine.self) { timers.set(record.timer, at: now) }
         }
     }
 }

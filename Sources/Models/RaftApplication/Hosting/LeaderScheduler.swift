@@ -24,8 +24,8 @@ package struct EffectPerformer<Effect>: Sendable {
     }
 }
 
-/// Carries out the ``DutyRules`` while a node leads. It has no task, so the simulator can run it.
-final class Duties<Machine: ReplicatedApplication>: Sendable {
+/// Carries out the ``SchedulerRules`` while a node leads. It has no task, so the simulator can run it.
+final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
     typealias Node = RaftNode<HostedApplication<Machine>>
     private typealias Entry = HostedCommand<Machine.Command>
 
@@ -33,22 +33,22 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         /// The term that the node leads.
         var term: Term?
         /// Nil until the node has applied everything of earlier terms.
-        var rules: DutyRules?
-        var isLooking = false
+        var rules: SchedulerRules?
+        var isPolling = false
         var awaitsPerformer = false
         var performer: EffectPerformer<Machine.Effect>?
         /// Whether the performer may now accept effects that it has refused.
         var resumesEffects = false
         var counts = (timers: 0, held: 0, effects: 0)
         var failureCount = 0
-        /// The `ReplicaTraps.holdsRevision` that the rules and `timerHolds` have followed.
-        var holdsRevision: Int?
-        var timerHolds = TimerHolds()
+        /// The `ReplicaTraps.quarantineRevision` that the rules and `timerQuarantine` have followed.
+        var quarantineRevision: Int?
+        var timerQuarantine = TimerQuarantine()
         var warnedAt: Instant?
         var checksTimeAt = Instant.zero
     }
 
-    /// Both are nil unless the application holds actors.
+    /// Both are nil unless the application has actors.
     let receiver: MessageReceiver<Machine>?
     private let sender: MessageSender<Machine>?
     private let recorder: EffectRecorder<Machine>
@@ -81,10 +81,10 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
         sender = receiver.map { MessageSender(node, beside: $0, traces: traces, logger: logger) }
         recorder = EffectRecorder(node, maximumCommandBytes: settings.maximumCommandBytes)
-        recorder.onEnd.set { [weak self] in self?.lookSoon() }
-        receiver?.onResume.set { [weak self] in self?.lookSoon() }
-        sender?.onNews.set { [weak self] in self?.lookSoon() }
-        node.traps?.observeHolds { [weak self] in self?.lookSoon() }
+        recorder.onEnd.set { [weak self] in self?.pollSoon() }
+        receiver?.onResume.set { [weak self] in self?.pollSoon() }
+        sender?.onNews.set { [weak self] in self?.pollSoon() }
+        node.traps?.observeQuarantines { [weak self] in self?.pollSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
             state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
@@ -105,10 +105,10 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         return gauges
     }
 
-    var failures: [EffectID: DutyRules.Failure] { state.withLock { $0.rules?.failures ?? [:] } }
+    var failures: [EffectID: SchedulerRules.Failure] { state.withLock { $0.rules?.failures ?? [:] } }
 
     /// With the reason of each. Empty unless the node leads.
-    var heldEffects: [EffectID: String] { state.withLock { $0.rules?.held ?? [:] } }
+    var heldEffects: [EffectID: String] { state.withLock { $0.rules?.suspended ?? [:] } }
 
     /// Nil unless the node leads and has caught up.
     var status: AgendaStatus? {
@@ -116,7 +116,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
             state.rules.map {
                 AgendaStatus(
                     timerCount: state.counts.timers, heldTimerCount: state.counts.held,
-                    effectCount: state.counts.effects, heldEffectCount: $0.held.count, failures: $0.failures,
+                    effectCount: state.counts.effects, heldEffectCount: $0.suspended.count, failures: $0.failures,
                     hasPerformer: state.performer != nil)
             }
         }
@@ -132,7 +132,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
     /// - Returns: false if another one is set already.
     @discardableResult
     func setPerformer(_ performer: EffectPerformer<Machine.Effect>?) -> Bool {
-        defer { lookSoon() }
+        defer { pollSoon() }
         return state.withLock { state in
             guard performer == nil || state.performer == nil else { return false }
             state.performer = performer
@@ -140,17 +140,17 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
     }
 
-    /// The next look resumes them, so that an effect which the current look is about to hold is not missed.
+    /// The next poll resumes them, so that an effect which the current poll is about to suspend is not missed.
     func resumeEffects() {
         state.withLock { $0.resumesEffects = true }
-        lookSoon()
+        pollSoon()
     }
 
     /// Waits for the entries of earlier leaders, which may say that effects are done.
     private func catchUp(_ term: Term) {
         guard state.withLock({ $0.term == term }) else { return }
         node?.readStateWithIndex(.linearizable, timeout: nil) { [self] machine, index in
-            let rules = DutyRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
+            let rules = SchedulerRules(maximumReportCount: maximumReportCount, isOnHost: isOnHost)
             let messageStore = machine.context.messageStore
             state.withLock { state in
                 guard state.term == term else { return }
@@ -159,7 +159,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
             }
             follow(term, machine, index)
         } failure: { [self] _ in
-            loop.after(DutyRules.pauses.lowerBound, Block { [self] in catchUp(term) })
+            loop.after(SchedulerRules.pauses.lowerBound, Block { [self] in catchUp(term) })
         }
     }
 
@@ -172,23 +172,23 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
     }
 
-    func lookSoon() {
+    func pollSoon() {
         let isNeeded = state.withLock { state in
-            guard state.rules != nil, !state.isLooking else { return false }
-            state.isLooking = true
+            guard state.rules != nil, !state.isPolling else { return false }
+            state.isPolling = true
             return true
         }
         guard isNeeded else { return }
-        look { [self] machine in
-            state.withLock { $0.isLooking = false }
+        poll { [self] machine in
+            state.withLock { $0.isPolling = false }
             act(on: machine)
         } failure: { [self] _ in
-            state.withLock { $0.isLooking = false }
-            loop.after(DutyRules.pauses.lowerBound, Block { [self] in lookSoon() })
+            state.withLock { $0.isPolling = false }
+            loop.after(SchedulerRules.pauses.lowerBound, Block { [self] in pollSoon() })
         }
     }
 
-    private func look(
+    private func poll(
         _ body: @escaping @Sendable (borrowing HostedApplication<Machine>) -> Void,
         failure: @escaping @Sendable (RaftError) -> Void
     ) {
@@ -208,13 +208,13 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
     private func act(on context: ApplicationContext<Machine>) {
         let term = state.withLock { state -> Term? in
             guard state.rules != nil else { return nil }
-            if exchange(&state.resumesEffects, with: false) { state.rules?.resumeHeld() }
+            if exchange(&state.resumesEffects, with: false) { state.rules?.resumeSuspended() }
             return state.term
         }
         guard let term else { return }
         recorder.act(on: context, in: term)
         let traps = node?.traps
-        let timerHolds = context.timerHolds(adding: traps.map(followHolds))
+        let timerQuarantine = context.timerQuarantine(adding: traps.map(followQuarantines))
         // Outside the lock: the program's code may hang, and the node's loop needs the lock.
         var limits: [EffectID: EffectLimits] = [:]
         if context.effects.count > 0 {
@@ -222,7 +222,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
                 if let effect = context.effects[id] {
                     limits[id] = self.limits(of: effect, id, in: term)
                 } else if context.effects.slot(id) != nil {
-                    hold(id, because: Self.unreadable, in: term)
+                    suspend(id, because: Self.unreadable, in: term)
                 }
             }
         }
@@ -237,7 +237,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
             let step = state.rules?.step(
                 context, time: reading.time, isAhead: reading.offset > MemberClocks.tolerance, now: now,
                 slotCount: performer?.maximumConcurrent ?? 0, timeout: performer?.timeout ?? .zero,
-                timerHolds: timerHolds, mayGiveUp: { requiredVersion(of: $0) <= versionInUse },
+                timerQuarantine: timerQuarantine, mayGiveUp: { requiredVersion(of: $0) <= versionInUse },
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
             return (step, performer)
@@ -246,9 +246,9 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
         if let report = step.upkeep {
             var content = Entry.Content.upkeep(.unstamped, done: report)
-            if !timerHolds.isEmpty || step.resumesTimers {
+            if !timerQuarantine.isEmpty || step.resumesTimers {
                 content = .repair(
-                    .unstamped, .guardedUpkeep(done: report, holds: timerHolds, resumes: step.resumesTimers))
+                    .unstamped, .guardedUpkeep(done: report, holds: timerQuarantine, resumes: step.resumesTimers))
             }
             propose(content, reporting: report, in: term)
         }
@@ -259,7 +259,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
             if let performer { start(attempt, of: effect, as: which, by: performer) }
         }
         for (attempt, failure) in step.giveUp {
-            if let effect = context.effects[attempt.id], holdIfRefused(effect, attempt.id, in: term) { continue }
+            if let effect = context.effects[attempt.id], suspendIfRefused(effect, attempt.id, in: term) { continue }
             giveUp(attempt, after: failure, in: term)
         }
         if let id = step.stuck.first, isTimeToWarn(now) {
@@ -278,16 +278,16 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
     }
 
-    /// Lets the held effects try again if the holds have changed, and returns the holds of timers.
-    private func followHolds(_ traps: ReplicaTraps) -> TimerHolds {
-        let revision = traps.holdsRevision
+    /// Lets the suspended effects try again if the quarantines have changed, and returns those of timers.
+    private func followQuarantines(_ traps: ReplicaTraps) -> TimerQuarantine {
+        let revision = traps.quarantineRevision
         return state.withLock { state in
-            if state.holdsRevision != revision {
-                state.holdsRevision = revision
-                state.timerHolds = TimerHolds(traps)
-                state.rules?.resumeHeld()
+            if state.quarantineRevision != revision {
+                state.quarantineRevision = revision
+                state.timerQuarantine = TimerQuarantine(traps)
+                state.rules?.resumeSuspended()
             }
-            return state.timerHolds
+            return state.timerQuarantine
         }
     }
 
@@ -298,23 +298,23 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         )
     }
 
-    private func holdIfRefused(_ effect: Machine.Effect, _ id: EffectID, in term: Term) -> Bool {
+    private func suspendIfRefused(_ effect: Machine.Effect, _ id: EffectID, in term: Term) -> Bool {
         guard let refusal = node?.traps?.refusal(of: TrapSubject(effect: effect, id, of: Machine.self)) else {
             return false
         }
-        hold(id, because: refusal, in: term)
+        suspend(id, because: refusal, in: term)
         return true
     }
 
-    private func hold(_ id: EffectID, because refusal: RaftError, in term: Term) {
-        state.withLock { if $0.term == term { $0.rules?.hold(id, because: refusal.message) } }
+    private func suspend(_ id: EffectID, because refusal: RaftError, in term: Term) {
+        state.withLock { if $0.term == term { $0.rules?.suspend(id, because: refusal.message) } }
         // Its slot may be free now.
-        lookSoon()
+        pollSoon()
     }
 
-    /// Nil if the effect is held.
+    /// Nil if the effect is suspended.
     private func limits(of effect: Machine.Effect, _ id: EffectID, in term: Term) -> EffectLimits? {
-        if holdIfRefused(effect, id, in: term) { return nil }
+        if suspendIfRefused(effect, id, in: term) { return nil }
         let traps = node?.traps
         let subject: @Sendable () -> TrapSubject = {
             TrapSubject(effect: effect, id, of: Machine.self, in: "limits(of:)")
@@ -323,17 +323,17 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
     }
 
     private func start(
-        _ attempt: DutyRules.Attempt, of effect: Machine.Effect, as which: EffectAttempt,
+        _ attempt: SchedulerRules.Attempt, of effect: Machine.Effect, as which: EffectAttempt,
         by performer: EffectPerformer<Machine.Effect>
     ) {
         if let refusal = performer.refusal(effect) {
             if isTimeToWarn(loop.now) { logger.warning("effect \(attempt.id) waits: \(refusal.message)") }
-            return hold(attempt.id, because: refusal, in: which.term)
+            return suspend(attempt.id, because: refusal, in: which.term)
         }
         let traps = node?.traps
         let mark: ReplicaTraps.EffectMark?
         do { mark = try traps?.begin(effect: TrapSubject(effect: effect, attempt.id, of: Machine.self)) } catch {
-            return hold(attempt.id, because: error, in: which.term)
+            return suspend(attempt.id, because: error, in: which.term)
         }
         performer.perform(effect, attempt.id, which) { [self] error in
             if let mark { traps?.end(mark) }
@@ -341,7 +341,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
     }
 
-    /// Looks every ten seconds, and repeats a warning after ten minutes.
+    /// Checks every ten seconds, and repeats a warning after ten minutes.
     private func checkTime(_ now: Instant) {
         guard state.withLock({ $0.checksTimeAt <= now }) else { return }
         let problems = status?.timeProblems ?? []
@@ -351,7 +351,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
 
     private func woke(for time: Instant) {
         state.withLock { $0.rules?.woke(for: time) }
-        lookSoon()
+        pollSoon()
     }
 
     /// A program gets a moment to call `performEffects`. Then it is reminded, also if no entry arrives.
@@ -369,7 +369,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
                         "this leader runs no effects (\(count) waiting); call performEffects on every member (for actors, onEffect)"
                     )
                 }
-                lookSoon()
+                pollSoon()
             })
     }
 
@@ -378,7 +378,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         node?.proposeUncounted(command, options: ProposalOptions(term: term)) { [self] result in
             let (isApplied, now) = ((try? result.get()) != nil, loop.now)
             state.withLock { if $0.term == term { $0.rules?.proposed(report, isApplied: isApplied, now: now) } }
-            lookSoon()
+            pollSoon()
         }
     }
 
@@ -388,7 +388,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         max(limits.requiredVersion ?? version, Machine.firstVersion)
     }
 
-    private func giveUp(_ attempt: DutyRules.Attempt, after failure: DutyRules.Failure, in term: Term) {
+    private func giveUp(_ attempt: SchedulerRules.Attempt, after failure: SchedulerRules.Failure, in term: Term) {
         let reason = failure.reason
         let command = HostedCommand<Machine.Command>(
             .repair(.unstamped, .giveUp(attempt.id, reason: reason)),
@@ -399,9 +399,9 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         }
     }
 
-    private func ended(_ attempt: DutyRules.Attempt, in term: Term, _ error: (any Error)?) {
+    private func ended(_ attempt: SchedulerRules.Attempt, in term: Term, _ error: (any Error)?) {
         let (now, failure) = (loop.now, error.map { "\($0)" })
-        // The handler's own call has to wait for a rollout or a hold. Its work outside may have succeeded.
+        // The handler's own call has to wait for a rollout or a quarantine. Its work outside may have succeeded.
         let isExcused = (error as? any CallFailure).map { $0.needsUpgrade || $0.isHeld } ?? false
         let pause = state.withLock { state -> Duration? in
             guard state.term == term,
@@ -415,7 +415,7 @@ final class Duties<Machine: ReplicatedApplication>: Sendable {
         if let pause, pause > .zero, let error, isTimeToWarn(now) {
             logger.warning("effect \(attempt.id) has failed, and is tried again in \(pause): \(error)")
         }
-        lookSoon()
+        pollSoon()
     }
 
     /// At most every ten seconds.
