@@ -172,7 +172,7 @@ public struct Configuration: Sendable {
     public var replacesOutvotedState = false
 
     /// When the node builds snapshots on its own, if its state machine supports them: as soon as one of the policy's
-    /// limits is reached. ``SnapshotPolicy/manual`` has no limits. ``RaftNode/triggerSnapshot()`` works with any
+    /// limits is reached. ``SnapshotPolicy/manual`` has no limits. ``RaftNode/triggerSnapshot(timeout:)`` works with any
     /// policy.
     public var snapshotPolicy = SnapshotPolicy()
     /// The most entries that the log keeps before the newest snapshot's last entry, for peers that are slightly behind.

@@ -2,7 +2,7 @@ package import RaftKeyValueModel
 
 /// The limits of the key-value state.
 ///
-/// All but ``defaultMaximumValueBytes`` must be the same on every replica, because each replica refuses a command that
+/// All but the size of a value must be the same on every replica, because each replica refuses a command that
 /// exceeds them. So they are not configurable.
 public enum KeyValueLimits {
     /// The maximum size of a key in bytes in all commands but nested transactions. It is LMDB's limit.

@@ -6,8 +6,7 @@ public import Raft
 /// are never resumed, so each connection is fully checked (curl CVE-2016-5419, nginx CVE-2025-23419 and similar bugs
 /// were resumptions that skipped the check).
 ///
-/// The files can be reloaded while connections are open, see ``reload()``. ``CertificateWatcher`` does so when they
-/// change.
+/// The files can be reloaded while connections are open, see ``reload()``.
 public final class TLSContext: Sendable {
     /// This side's identity, from the certificate. It never changes, whatever the files contain later.
     public let principal: Principal

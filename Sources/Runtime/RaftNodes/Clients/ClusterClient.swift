@@ -5,7 +5,7 @@ internal import RaftTransport
 /// Calls a cluster's state machine from a program that is no member, over mutual TLS. Any number of tasks can share it.
 ///
 /// It finds the leader, and repeats calls through elections and lost connections. A command is applied at most once, however
-/// often it is sent. The nodes decide what they accept: see ``ClientRules``.
+/// often it is sent. The nodes decide what they accept: see `ClientRules`.
 public final class ClusterClient<Machine: StateMachine>: Sendable {
     package let client: CallRouter
     private let waits: WaitConnections

@@ -41,8 +41,8 @@ public final class ThreadLoop: Loop, @unchecked Sendable {
 
     /// - Parameters:
     ///   - name: The name of the thread, also used in error messages.
-    ///   - isBackground: Whether the work is long and not urgent. The thread then has a lower priority; see
-    ///     ``lowerPriorityOfThisThread()``.
+    ///   - isBackground: Whether the work is long and not urgent. The thread then has a lower priority: it gets
+    ///     all idle processor time, and about a tenth when there is none.
     public init(name: String, isBackground: Bool = false) {
         self.name = name
         self.isBackground = isBackground

@@ -54,7 +54,7 @@ public final class RPCServer: Sendable {
     private let logger: Logger
     private let state = Locked(State())
 
-    /// Binds `endpoint` (`host:port`) and listens, but accepts no connection until ``start()``.
+    /// Binds `endpoint` (`host:port`) and listens, but accepts no connection until its ``TLSTransport`` starts.
     ///
     /// - Parameters:
     ///   - endpoint: the node's address, as `host:port`.
