@@ -1,7 +1,7 @@
-@testable public import Raft
 import TestSupport
 import Testing
 
+@testable public import Raft
 
 @Suite("Codable commands, outputs and state machines")
 struct CodableTests {

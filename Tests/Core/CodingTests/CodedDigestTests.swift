@@ -1,7 +1,7 @@
 import Foundation
-@testable import Raft
 import Testing
 
+@testable import Raft
 
 @Suite("The digest of a Codable value")
 struct CodedDigestTests {

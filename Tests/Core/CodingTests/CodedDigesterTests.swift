@@ -1,7 +1,7 @@
-@testable import Raft
 import TestSupport
 import Testing
 
+@testable import Raft
 
 @Suite("When a node hashes a Codable state, and what its leader compares")
 struct CodedDigesterTests {

@@ -1,6 +1,6 @@
-@testable import Raft
 import Testing
 
+@testable import Raft
 
 /// Reads its field only when it is asked for it.
 private struct Lazy: Codable {

@@ -1,8 +1,8 @@
 import Foundation
-@testable import Raft
 import TestSupport
 import Testing
 
+@testable import Raft
 
 private struct Files: StateMachine, Codable {
     struct Upload: ReplicatedCommand, Codable, Equatable { var contents: Data }

@@ -1,7 +1,7 @@
 import Foundation
-@testable import Raft
 import Testing
 
+@testable import Raft
 
 @Suite("Types that work with Foundation's JSON coders")
 struct FoundationOracleTests {

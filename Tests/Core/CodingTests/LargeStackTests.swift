@@ -1,7 +1,7 @@
-@testable import Raft
 import RaftPlatform
 import Testing
 
+@testable import Raft
 
 @Suite("Deep values on small stacks")
 struct LargeStackTests {

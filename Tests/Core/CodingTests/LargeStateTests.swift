@@ -1,6 +1,6 @@
-@testable import Raft
 import Testing
 
+@testable import Raft
 
 private struct Amount: Codable, Hashable {
     var value: Int

@@ -1,7 +1,7 @@
 import Foundation
-@testable import Raft
 import Testing
 
+@testable import Raft
 
 /// A state machine around any value, with a listener that is not coded.
 struct Holder<Value: Codable & Sendable>: StateMachine, Codable {

@@ -1,8 +1,8 @@
 import Foundation
-@testable import Raft
 import TestSupport
 import Testing
 
+@testable import Raft
 
 @Suite("The coder agrees with that of earlier releases", .heavy)
 struct ReferenceCoderTests {

@@ -1,8 +1,8 @@
-@testable import Raft
 import RaftPlatform
 import Synchronization
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 
 extension ShapeBuilder {

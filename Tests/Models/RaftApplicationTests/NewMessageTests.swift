@@ -1,7 +1,7 @@
 import Testing
 
-@testable import RaftApplication
 @testable import Raft
+@testable import RaftApplication
 
 private protocol Payload: Codable, Sendable {}
 

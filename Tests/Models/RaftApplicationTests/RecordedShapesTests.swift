@@ -1,6 +1,6 @@
-@testable import Raft
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 
 private enum Status: Int, Codable { case open, paid }

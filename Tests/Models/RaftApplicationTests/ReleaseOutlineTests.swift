@@ -1,8 +1,8 @@
 import RaftSimulation
 import Testing
 
-@testable import RaftApplication
 @testable import Raft
+@testable import RaftApplication
 
 private struct OtherDefault: Quota { var left = 500 }
 private struct Renamed: Quota { var remaining = 100 }

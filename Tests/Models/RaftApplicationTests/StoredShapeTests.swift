@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import RaftApplication
 @testable import Raft
+@testable import RaftApplication
 
 /// Values of one type, which between them use all that it can store.
 private protocol Samples {

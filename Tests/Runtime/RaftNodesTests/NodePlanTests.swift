@@ -1,10 +1,10 @@
 import ArgumentParser
 import RaftCommandLine
-@testable import RaftNodes
 import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftNodes
 
 @Suite("The settings of a program's node", .heavy)
 struct NodePlanTests {

@@ -1,10 +1,10 @@
 import ArgumentParser
 import RaftCommandLine
-@testable import RaftNodes
 import RaftPlatform
 import TestSupport
 import Testing
 
+@testable import RaftNodes
 
 private struct Stubborn: NodeProgram, Codable {
     struct Nothing: ReplicatedCommand, Codable {}

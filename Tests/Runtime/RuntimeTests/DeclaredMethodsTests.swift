@@ -1,9 +1,9 @@
 import NIOPosix
 import RaftProtocol
-@testable import RaftActors
 import TestSupport
 import Testing
 
+@testable import RaftActors
 
 /// AuthorisationTests does the same for a node.
 @Suite("Registered methods are declared in Protos", .live, .timeLimit(.minutes(20)))

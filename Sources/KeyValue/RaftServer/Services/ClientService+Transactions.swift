@@ -1,8 +1,8 @@
 internal import Raft
 internal import RaftClient
-internal import RaftProcess
 internal import RaftKeyValue
 internal import RaftKeyValueModel
+internal import RaftProcess
 internal import RaftTransport
 
 extension ClientService {

@@ -71,9 +71,9 @@ extension NodeEngine {
     ) throws(RaftError) -> Self {
         // The closure is called once, and nothing else refers to the machine.
         nonisolated(unsafe) let machine = replicating(machine)
-        return try Self(
-            parts.configuration, on: parts.loops.loop, wallClock: { wallClock().sinceEpoch }, logger: parts.logger
-        ) { configuration throws(RaftError) in
+        let sinceEpoch: @Sendable () -> Duration = { wallClock().sinceEpoch }
+        return try Self(parts.configuration, on: parts.loops.loop, wallClock: sinceEpoch, logger: parts.logger) {
+            configuration throws(RaftError) in
             // Swift 6.2 forgets the modifier of a captured value.
             nonisolated(unsafe) let machine = machine
             return try parts.makeNode(machine, configuration)

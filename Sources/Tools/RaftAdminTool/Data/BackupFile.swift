@@ -1,5 +1,5 @@
-internal import RaftProcess
 internal import RaftPlatform
+internal import RaftProcess
 internal import RaftStorage
 
 /// A backup that the operator has named: a file or `-`, compressed or not.

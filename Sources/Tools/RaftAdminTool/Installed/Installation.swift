@@ -1,5 +1,5 @@
-internal import RaftProcess
 internal import RaftPlatform
+internal import RaftProcess
 internal import RaftStorage
 
 #if canImport(FoundationEssentials)

@@ -59,7 +59,9 @@ enum ServedNode: ServedProcess {
     }
 
     private static func served(_ service: NodeService) -> ProgramProcess.Served {
-        var served = ProgramProcess.Served(work: {}) { cause in
+        var served = ProgramProcess.Served {
+            // The server has no work besides its node.
+        } reload: { cause in
             service.reloadCertificates(cause)
             service.reopenTraces()
             service.reopenAuditLog()

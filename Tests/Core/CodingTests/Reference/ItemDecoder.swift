@@ -1,6 +1,5 @@
 @testable internal import Raft
 
-
 /// Turns an ``Item`` into a `Decodable` value.
 struct ItemDecoder: Decoder {
     let item: Item

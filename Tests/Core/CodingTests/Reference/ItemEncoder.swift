@@ -1,6 +1,5 @@
 @testable internal import Raft
 
-
 /// Turns an `Encodable` value into an ``Item``.
 struct ItemEncoder: Encoder {
     /// Where what is encoded ends up. A nested container is filled after its place in the outer one was taken.

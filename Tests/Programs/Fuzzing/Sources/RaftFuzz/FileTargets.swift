@@ -2,8 +2,8 @@ internal import Foundation
 internal import Raft
 internal import RaftSimulation
 
-@testable internal import RaftProcess
 @testable internal import RaftKeyValue
+@testable internal import RaftProcess
 @testable internal import RaftStorage
 
 /// The small files in and beside a data directory, and the names in a folder of backups. Checksums are corrected.
