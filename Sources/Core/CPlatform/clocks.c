@@ -19,6 +19,13 @@ static inline struct timespec split(int64_t nanoseconds) {
     return (struct timespec){.tv_sec = nanoseconds / second, .tv_nsec = nanoseconds % second};
 }
 
+int64_t raft_wall_clock(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_REALTIME, &time);
+    __int128 nanoseconds = (__int128)time.tv_sec * second + time.tv_nsec;
+    return nanoseconds > INT64_MAX ? INT64_MAX : nanoseconds < INT64_MIN ? INT64_MIN : (int64_t)nanoseconds;
+}
+
 #if RAFT_DARWIN
 
 // These are mach_continuous_time and mach_absolute_time, in nanoseconds.

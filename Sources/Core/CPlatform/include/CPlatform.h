@@ -36,6 +36,8 @@ bool raft_has(raft_ability ability);
 int64_t raft_clock(void);
 /// A clock that cannot be set, and may stop while the machine sleeps.
 int64_t raft_awake_clock(void);
+/// The time since 1970. It can be set, and so can jump.
+int64_t raft_wall_clock(void);
 
 /// Initializes a condition variable in the memory of a `pthread_cond_t`. Use it only with the next three functions.
 void raft_condition_init(void *condition);

@@ -1,4 +1,4 @@
-package import Raft
+public import Raft
 
 /// The entries that an operator chose to skip (`Configuration.skippedEntries`). They are stored next to the log in
 /// one small text file, which is always replaced as a whole.
@@ -57,7 +57,7 @@ extension DataDirectory {
     /// A member that is added later needs no such list: it gets a snapshot in place of the skipped entry.
     ///
     /// - Throws: `.corrupt`, `.storage`.
-    package func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
+    public func skippedEntries() throws(RaftError) -> Set<LogID> { try SkippedEntries.read(path, fileSystem) }
 }
 
 extension OfflineLog {
