@@ -2,7 +2,7 @@
 @_exported public import struct Raft.Principal
 
 /// The role of a certificate's holder in a cluster.
-public typealias Role = Principal.Role
+package typealias Role = Principal.Role
 package typealias CertificateRole = Principal.CertificateRole
 
 extension CertificateRole {
