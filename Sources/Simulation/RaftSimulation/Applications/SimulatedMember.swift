@@ -1,5 +1,5 @@
 package import Raft
-package import RaftApplication
+internal import RaftApplication
 
 /// A simulated node with a program's state machine.
 struct SimulatedMember<Machine: StateMachine> {
@@ -88,20 +88,5 @@ extension NodeParts {
         try RaftNode(
             configuration: configuration, machine: machine, store: store, transport: transport, loops: loops,
             bootstrap: members, snapshots: snapshots, peers: peers, seed: seed, logger: logger)
-    }
-
-    package func makeNode<Machine: ReplicatedApplication>(
-        application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
-        wallClock: @escaping @Sendable () -> LeaderTime
-    ) throws(RaftError) -> ApplicationEngine<Machine> {
-        // The closure is called once, and nothing else refers to the application.
-        nonisolated(unsafe) let machine = HostedApplication(application)
-        return try ApplicationEngine(configuration, on: loops.loop, leaderTime: wallClock, logger: logger, watch: watch)
-        {
-            configuration throws(RaftError) in
-            // Swift 6.2 forgets the modifier of a captured value.
-            nonisolated(unsafe) let machine = machine
-            return try makeNode(machine, configuration)
-        }
     }
 }

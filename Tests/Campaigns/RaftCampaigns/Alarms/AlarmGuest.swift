@@ -177,3 +177,20 @@ final class AlarmGuest: CampaignGuest, @unchecked Sendable {
         world = nil
     }
 }
+
+extension NodeParts {
+    fileprivate func makeNode<Machine: ReplicatedApplication>(
+        application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
+        wallClock: @escaping @Sendable () -> LeaderTime
+    ) throws(RaftError) -> ApplicationEngine<Machine> {
+        // The closure is called once, and nothing else refers to the application.
+        nonisolated(unsafe) let machine = HostedApplication(application)
+        return try ApplicationEngine(configuration, on: loops.loop, leaderTime: wallClock, logger: logger, watch: watch)
+        {
+            configuration throws(RaftError) in
+            // Swift 6.2 forgets the modifier of a captured value.
+            nonisolated(unsafe) let machine = machine
+            return try makeNode(machine, configuration)
+        }
+    }
+}
