@@ -2935,7 +2935,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__read_index_request__descriptor 
   (ProtobufCMessageInit) raft__peer__v1__read_index_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__read_index_reply__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__peer__v1__read_index_reply__field_descriptors[9] =
 {
   {
     "term",
@@ -2985,17 +2985,82 @@ static const ProtobufCFieldDescriptor raft__peer__v1__read_index_reply__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "has_knowledge",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexReply, has_knowledge),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "committed_term",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexReply, committed_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "committed_index",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexReply, committed_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_log_term",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexReply, last_log_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_log_index",
+    9,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ReadIndexReply, last_log_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__read_index_reply__field_indices_by_name[] = {
+  6,   /* field[6] = committed_index */
+  5,   /* field[5] = committed_term */
   3,   /* field[3] = has_index */
+  4,   /* field[4] = has_knowledge */
   1,   /* field[1] = id */
   2,   /* field[2] = index */
+  8,   /* field[8] = last_log_index */
+  7,   /* field[7] = last_log_term */
   0,   /* field[0] = term */
 };
 static const ProtobufCIntRange raft__peer__v1__read_index_reply__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 4 }
+  { 0, 9 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__read_index_reply__descriptor =
 {
@@ -3005,7 +3070,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__read_index_reply__descriptor =
   "Raft__Peer__V1__ReadIndexReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ReadIndexReply),
-  4,
+  9,
   raft__peer__v1__read_index_reply__field_descriptors,
   raft__peer__v1__read_index_reply__field_indices_by_name,
   1,  raft__peer__v1__read_index_reply__number_ranges,

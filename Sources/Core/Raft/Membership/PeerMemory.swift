@@ -3,8 +3,9 @@
 /// If a member loses its disk and returns empty under its old id, it must not be taken for the node that made promises
 /// under that id (Vanlightly, "How to lose messages on a Kafka cluster": the same holds for Raft).
 ///
-/// The node stores two more values here. Under its own id, it remembers that its log began with entries from a leader.
-/// Under id 0, which no node has, it stores the id of the cluster's history.
+/// The node stores three more values here. Under its own id, it remembers that its log began with entries from a leader.
+/// Under id 0, which no node has, it stores the id of the cluster's history. Under the highest id, it remembers that a
+/// leader has contradicted its committed entries.
 public protocol PeerMemory: AnyObject, Sendable {
     /// Returns the first incarnation of `node` that this node accepted, or nil if there is none. Can be called on any
     /// thread.

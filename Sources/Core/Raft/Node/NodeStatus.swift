@@ -109,6 +109,7 @@ public struct NodeStatus: Sendable {
         }
         let reason = state.noLeaderReason
         if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
+        if state.contradictedCommit != nil, stopReason == nil { stopReason = state.contradiction }
         isResting = state.isResting
         if (logShortage == nil) != (state.room.ofDisk == nil) { logShortage = state.room.ofDisk }
     }

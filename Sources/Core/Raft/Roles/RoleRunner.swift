@@ -84,6 +84,7 @@ final class RoleRunner<Rules: RoleRules> {
         }
         state.serveIndexReads(&effects)
         state.keepHistoryID(&effects)
+        if state.survey.nextQuestion != nil { state.continueSurvey(&effects) }
         if state.floor != nil { state.seekFloor(&effects) }
         if !state.traces.isEmpty { state.noteTraces(&effects) }
         state.reviewWaiver(&effects)
@@ -131,7 +132,8 @@ final class RoleRunner<Rules: RoleRules> {
         }
         status.update(state, role: role)
         rules.report(into: &status, withPeers: withPeers, state)
-        let sharedDeadline = earliest(state.handedOver.deadline, state.snapshots.retryTime(after: state.now))
+        let sharedDeadline = earliest(
+            earliest(state.handedOver.deadline, state.survey.nextQuestion), state.snapshots.retryTime(after: state.now))
         return RoleReport(
             deadline: earliest(rules.deadline(state), sharedDeadline),
             configurationID: state.membership.currentID, clusterGenerationID: state.membership.clusterGenerationID,

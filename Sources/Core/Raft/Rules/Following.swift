@@ -7,6 +7,7 @@ enum Following {
     private static func follow(
         _ leader: NodeID, through relay: NodeID? = nil, _ state: inout NodeState, _ effects: inout Effects
     ) -> Bool {
+        guard state.contradictedCommit == nil else { return false }
         if let known = state.leader, known != leader {
             effects.alarm(
                 "term \(state.currentTerm): node \(leader) claims to lead, but node \(known) leads this term. A term can have only one leader: check node \(leader)'s data directory and certificate"
@@ -16,6 +17,7 @@ enum Following {
         if state.leader == nil { effects.info("term \(state.currentTerm): node \(leader) leads") }
         (state.leader, state.lastLeader) = (leader, leader)
         state.restTerm = nil
+        state.survey.end()
         guard relay == nil else { return true }
         state.lastLeaderContact = state.now
         state.removedBy = nil
@@ -46,7 +48,12 @@ enum Following {
         }
         let term = state.currentTerm
         if request.previous.index < state.commitIndex { state.settings.reached(.previousBelowCommit) }
-        switch LogMatching.match(request, against: state.log, commitIndex: state.commitIndex) {
+        let matching = LogMatching.match(request, against: state.log, commitIndex: state.commitIndex)
+        if request.previous != state.log.last, !matching.isMalformed, let entry = contradiction(in: request, state) {
+            if state.isLossProven(at: entry.index, by: request) { state.stopForContradiction(of: entry, &effects) }
+            return .stay
+        }
+        switch matching {
         case .malformed(let fault):
             effects.alarm("append of node \(request.leader) in term \(request.term) ignored: \(fault)")
             return .stay
@@ -99,6 +106,17 @@ enum Following {
         return .stay
     }
 
+    /// The last entry that the request names within the commit index, if that is not the committed one. If it is, so are all
+    /// before it (Log Matching property).
+    private static func contradiction(in request: AppendRequest, _ state: borrowing NodeState) -> LogID? {
+        let commitIndex = state.commitIndex
+        var entry = request.previous
+        if let batch = request.entries.last(where: { $0.firstIndex <= commitIndex }) {
+            entry = batch[Int(min(commitIndex, batch.lastIndex).distance(above: batch.firstIndex))].id
+        }
+        return state.contradicts(entry) ? entry : nil
+    }
+
     /// Handles one piece of a snapshot (Raft, Figure 13).
     static func snapshot(
         _ request: SnapshotRequest, _ path: any ReplyPath, _ state: inout NodeState, _ effects: inout Effects
@@ -114,7 +132,10 @@ enum Following {
             )
             return .stay
         }
-        if contradicts(manifest, from: request.leader, state, &effects) { return .stay }
+        if state.contradicts(manifest.last) {
+            state.stopForContradiction(of: manifest.last, &effects)
+            return .stay
+        }
         if !state.isRepaired(by: manifest), commitIfHeld(manifest, &state, &effects) {
             if state.snapshots.receiver.id == manifest.id {
                 state.snapshots.receiver.end(manifest.id)
@@ -183,7 +204,8 @@ enum Following {
             answer(.unable, manifest.id, piece.stream, piece.path, &state, &effects)
         case .durable:
             state.snapshots.receiver.end(manifest.id)
-            if contradicts(manifest, from: nil, state, &effects) {
+            if state.contradicts(manifest.last) { state.stopForContradiction(of: manifest.last, &effects) }
+            if state.contradictedCommit != nil {
                 effects.add(.discardSnapshot(manifest.id))
             } else if commitIfHeld(manifest, &state, &effects) {
                 if state.isRepaired(by: manifest) {
@@ -206,21 +228,6 @@ enum Following {
             }
         }
         return .stay
-    }
-
-    /// Whether the snapshot contradicts an entry that is committed here. Every later leader holds all committed
-    /// entries, so such a snapshot belongs to another history (openraft #1892).
-    private static func contradicts(
-        _ manifest: SnapshotManifest, from leader: NodeID?, _ state: borrowing NodeState, _ effects: inout Effects
-    ) -> Bool {
-        let last = manifest.last
-        guard last.index <= state.commitIndex, let term = state.log.term(at: last.index), term != last.term else {
-            return false
-        }
-        effects.alarm(
-            "\(manifest)\(leader.map { " of node \($0)" } ?? "") refused: entry \(last.index) is committed here with term \(term). One of the two nodes has another cluster's data: check both data directories"
-        )
-        return true
     }
 
     /// Returns whether the log already holds everything in the snapshot. If it does, commits that and orders it to be

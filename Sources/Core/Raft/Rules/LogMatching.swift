@@ -9,10 +9,12 @@ enum LogMatching: Equatable {
     /// A correct leader never sends such a request.
     case malformed(String)
 
+    var isMalformed: Bool { if case .malformed = self { true } else { false } }
+
     /// Compares `request` with `log`.
     ///
-    /// - Parameter commitIndex: Entries up to this index agree with every leader's log. They are never compared and
-    ///   never removed (R06, R08).
+    /// - Parameter commitIndex: Entries up to this index agree with the leader's log, as ``Following`` has checked. They
+    ///   may be purged, and are never removed (R06, R08).
     static func match(_ request: AppendRequest, against log: borrowing LogTail, commitIndex: LogIndex) -> LogMatching {
         if let fault = fault(in: request) { return .malformed(fault) }
         let previous = request.previous

@@ -60,6 +60,11 @@ enum TermGate {
                 return .stay
             }
             return adopt(request.term, isPassive: isPassive, &state, &effects)
+        case .peer(.reply(.readIndex(let reply), let from)) where reply.id == StartSurvey.id:
+            // Its term is ignored. A member that is cut off from the leader must not depose it this way.
+            state.survey.note(reply, from: from, in: state.membership.current)
+            state.unreachable.recordContact(from)
+            return .stay
         case .peer(.reply(let reply, _)):
             if case .vote(let vote) = reply { state.pace.noteAnswer(in: vote.round) }
             guard let (term, isRejection) = termOf(reply) else { return nil }

@@ -118,6 +118,14 @@ final class NodeHandle: PeerReceiver, Sendable {
     /// - Throws: The error of the peer memory if it cannot be written.
     func keepHistoryID(_ id: UInt64) throws { try peers.remember(Incarnation(rawValue: id), of: 0) }
 
+    /// The commit index at which a leader has contradicted this node. It is stored under the highest node id.
+    var keptContradiction: LogIndex? { peers.incarnation(of: NodeID(.max)).map { LogIndex($0.rawValue) } }
+
+    /// - Throws: The error of the peer memory if it cannot be written.
+    func keepContradiction(at index: LogIndex) throws {
+        try peers.remember(Incarnation(rawValue: index.rawValue), of: NodeID(.max))
+    }
+
     /// Records on disk that this incarnation's log begins with a leader's entries. It is stored under the node's own
     /// id.
     func rememberJoining() throws(RaftError) {
@@ -354,7 +362,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     private static func otherIncarnation(_ hello: Hello, than known: Incarnation) -> Admission {
         return .refused(
-            "node \(hello.node) came back without its data: it was incarnation \(known), and is \(hello.incarnation) now. A member that lost its disk must not vote again under its old id; restore its own data directory (an older copy would lack recent votes), or remove the member and add it again"
+            "node \(hello.node) came back without its data: it was incarnation \(known), and is \(hello.incarnation) now. A member that lost its disk must not vote again under its old id; start it on its own data directory, or remove the member and add it again"
         )
     }
 

@@ -319,6 +319,20 @@ public struct ReadIndexReply: Hashable, Sendable {
     /// An index that covers every write acknowledged before the request. Nil if this node does not lead in the term of
     /// the request.
     package var index: LogIndex?
+    /// The answer to a member that has just started; nil for other requests.
+    package var knowledge: Knowledge?
+
+    package struct Knowledge: Hashable, Sendable {
+        /// The last entry that the sender knows to be committed.
+        package var committed: LogID
+        /// The last entry of the sender's log.
+        package var last: LogID
+        package init(committed: LogID, last: LogID) {
+            self.committed = committed
+            self.last = last
+        }
+    }
+
     package init(term: Term, id: UInt64, index: LogIndex?) {
         self.term = term
         self.id = id

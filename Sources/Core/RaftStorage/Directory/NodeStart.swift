@@ -73,8 +73,7 @@ package struct NodeStart {
             )
         case .bootstrap:
             try checkInitialMembers()
-            // A node that has lost its disk has also lost its vote and the entries that it acknowledged. If it starts as new
-            // under its old id, it can elect a leader without committed entries.
+            // The others would refuse this node. But it may be the only member, or all disks may be missing.
             guard try mark.isThere() else { return .create }
             throw RaftError(
                 .wrongDirectory,
@@ -167,14 +166,8 @@ package struct NodeStart {
                 ". If this directory is ever lost, that will not be noticed, because \(mark.path) could not be written: \(error)"
         }
         guard directory.isNew else { return [] }
-        guard origin == .join else { return [.warning(firstStartWarning + advice)] }
-        return [.notice("made a new data directory \(path); waiting to be added to the cluster\(advice)")]
-    }
-
-    private var firstStartWarning: String {
-        usesFlags
-            ? "created a new data directory \(path) (first start). If node \(id) was ever part of this cluster, stop it now: a member that comes back empty must not be bootstrapped again"
-            : "made a new data directory \(path) for a new cluster. If node \(id) was ever part of this cluster, stop it now: it must be removed, and added again with \(join)"
+        let purpose = origin == .join ? "; waiting to be added to the cluster" : " for a new cluster"
+        return [.notice("made a new data directory \(path)\(purpose)\(advice)")]
     }
 
     /// Checks that a member with data is not started as a witness by mistake. The cluster would record that, and the member

@@ -545,10 +545,19 @@ struct  Raft__Peer__V1__ReadIndexReply
    */
   uint64_t index;
   protobuf_c_boolean has_index;
+  /*
+   * For a member that has just started, which asks with id 1025: the last entry that the node knows to be committed, and the
+   * last one of its log. Meaningless unless has_knowledge.
+   */
+  protobuf_c_boolean has_knowledge;
+  uint64_t committed_term;
+  uint64_t committed_index;
+  uint64_t last_log_term;
+  uint64_t last_log_index;
 };
 #define RAFT__PEER__V1__READ_INDEX_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__read_index_reply__descriptor) \
-    , 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*

@@ -107,6 +107,13 @@ extension PeerCodec {
             body.id = answer.id
             body.has_index = answer.index == nil ? 0 : 1
             body.index = answer.index?.rawValue ?? 0
+            if let knowledge = answer.knowledge {
+                body.has_knowledge = 1
+                body.committed_term = knowledge.committed.term.rawValue
+                body.committed_index = knowledge.committed.index.rawValue
+                body.last_log_term = knowledge.last.term.rawValue
+                body.last_log_index = knowledge.last.index.rawValue
+            }
             pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX, to: &bytes)
         case .forward(let forward): encode(forward, to: &bytes)
         }
@@ -228,9 +235,14 @@ extension PeerCodec {
                 return .heartbeat(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX:
                 guard let body = envelope.pointee.read_index?.pointee else { throw refuse("no body") }
-                return .readIndex(
-                    ReadIndexReply(
-                        term: Term(body.term), id: body.id, index: body.has_index != 0 ? LogIndex(body.index) : nil))
+                var reply = ReadIndexReply(
+                    term: Term(body.term), id: body.id, index: body.has_index != 0 ? LogIndex(body.index) : nil)
+                if body.has_knowledge != 0 {
+                    reply.knowledge = ReadIndexReply.Knowledge(
+                        committed: LogID(term: Term(body.committed_term), index: LogIndex(body.committed_index)),
+                        last: LogID(term: Term(body.last_log_term), index: LogIndex(body.last_log_index)))
+                }
+                return .readIndex(reply)
             case RAFT__PEER__V1__PEER_REPLY__BODY_SNAPSHOT:
                 guard let body = envelope.pointee.snapshot?.pointee else { throw refuse("no body") }
                 return .snapshot(

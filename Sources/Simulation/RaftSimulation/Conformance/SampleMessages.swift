@@ -80,11 +80,13 @@ enum SampleMessages {
         alive.isBacklogged = true
         var question = ReadIndexRequest(term: term, asker: 1, id: 6)
         question.incarnation = hello(of: 1).incarnation
+        var answer = ReadIndexReply(term: term, id: 6, index: last.index)
+        answer.knowledge = ReadIndexReply.Knowledge(committed: LogID(term: 1, index: 2), last: last)
         return [
             (vote(round: 8), granted(round: 8)),
             (append(sequence: 1, byteCount: 300), .append(accepted)),
             (.heartbeat(heartbeat), .heartbeat(alive)),
-            (.readIndex(question), .readIndex(ReadIndexReply(term: term, id: 6, index: last.index))),
+            (.readIndex(question), .readIndex(answer)),
             (forward(id: 1, byteCount: 300), output(id: 1, byteCount: 300)),
         ]
     }

@@ -156,7 +156,11 @@ struct CandidateRules: RoleRules {
     }
 
     private func isElected(_ state: borrowing NodeState) -> Bool {
-        guard let configuration = state.membership.current else { return false }
+        guard let configuration = state.membership.current, state.survey.admits(state.log.last, state) else {
+            return false
+        }
+        // A majority may have been bootstrapped a second time, and only the last member would know.
+        if state.awaitsFirstLeader { return configuration.voters.allSatisfy(granted.contains) }
         return VoterQuorum(configuration).isReached { granted.contains($0) }
     }
 
@@ -167,6 +171,11 @@ struct CandidateRules: RoleRules {
             "term \(state.currentTerm): leader (votes of \(votes) out of \(count) voters; log ends \(state.log.last)), because \(reason)"
         )
         return .become(.leader)
+    }
+
+    /// This node's own vote may have been the last one, if it waited for its ``StartSurvey``.
+    mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
+        if phase == .preVote, isElected(state) { _ = startVote(&state, &effects) }
     }
 
     func deadline(_ state: borrowing NodeState) -> Instant? { state.electionTimer.deadline }

@@ -33,6 +33,11 @@ struct UnreachableVoters: Sendable {
         refusalCounts = [:]
     }
 
+    /// Names a voter that could not be reached, with the reason.
+    func failure(of voter: NodeID) -> String? {
+        failures[voter].map { "node \(voter) at \($0.address) (\($0.reason))" }
+    }
+
     private func refuses(_ voter: NodeID) -> Bool { refusalCounts[voter, default: 0] >= Self.refusalsToReport }
 
     /// Whether no majority can be reached, whatever the others answer.
@@ -46,9 +51,7 @@ struct UnreachableVoters: Sendable {
             VoterQuorum(configuration).isLost(where: { failures[$0] != nil || refuses($0) })
         else { return nil }
         let missing = configuration.voters.filter { failures[$0] != nil }
-        var parts = missing.prefix(Self.maximumNamedCount).compactMap { voter in
-            failures[voter].map { "node \(voter) at \($0.address) (\($0.reason))" }
-        }
+        var parts = missing.prefix(Self.maximumNamedCount).compactMap(failure)
         if missing.count > parts.count { parts.append("\(missing.count - parts.count) more") }
         if isCutOff(configuration) {
             return "too few voters can be reached from here: \(parts.joined(separator: ", "))"

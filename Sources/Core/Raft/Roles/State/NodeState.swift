@@ -27,6 +27,9 @@ struct NodeState: ~Copyable, Sendable {
 
     // MARK: Volatile state (Raft, Figure 2)
     private(set) var commitIndex: LogIndex
+    let commitIndexAtStart: LogIndex
+    /// The commit index at which a leader has contradicted this node; see ``contradiction``.
+    var contradictedCommit: LogIndex?
     /// The last entry that the Applier has been told to apply.
     private(set) var applyOrdered: LogIndex
     /// The last entry that the Applier has applied.
@@ -81,6 +84,7 @@ struct NodeState: ~Copyable, Sendable {
     var unreachable = UnreachableVoters()
     /// The candidates to which this voter, which may not lead itself, refuses its vote.
     var outdatedCandidates = OutdatedCandidates()
+    var survey = StartSurvey()
 
     // MARK: Reads
     /// How recent this node's state is known to be. Every role maintains it.
@@ -157,7 +161,8 @@ struct NodeState: ~Copyable, Sendable {
             byteCount: recovered.byteCount)
         durableIndex = recovered.last.index
         self.membership = membership
-        commitIndex = max(applied.index, recovered.purged.index, snapshots.newest?.last.index ?? 0)
+        commitIndexAtStart = max(applied.index, recovered.purged.index, snapshots.newest?.last.index ?? 0)
+        commitIndex = commitIndexAtStart
         applyOrdered = applied.index
         lastApplied = applied.index
         if recovered.last.term > hardState.currentTerm {
@@ -185,6 +190,7 @@ struct NodeState: ~Copyable, Sendable {
     /// Whether this node's vote counts, for itself or for others. It does not count if the configuration binds another
     /// incarnation of this node, or if this node has joined the cluster and is not bound yet (R27).
     var mayVote: Bool {
+        guard contradictedCommit == nil else { return false }
         let member = membership.current?.member(me) ?? votingConfiguration?.member(me)
         guard let bound = member?.incarnation else { return !joinedExistingCluster }
         return bound == incarnation
@@ -277,7 +283,10 @@ struct NodeState: ~Copyable, Sendable {
             return "it has set its data aside, and waits until a leader takes it back; that needs a majority without it"
         }
         // A witness does not campaign, so it remembers the last leader.
-        return outdatedCandidates.text(self) ?? (leader == nil ? unreachable.text(membership.current) ?? waitText : nil)
+        if let text = outdatedCandidates.text(self) { return text }
+        guard leader == nil else { return nil }
+        if contradictedCommit != nil { return "it has stopped, because a leader lacks entries that it has committed" }
+        return survey.text(self) ?? unreachable.text(membership.current) ?? survey.textOfLack(self) ?? waitText
     }
 
     private var waitText: String? {
@@ -328,7 +337,13 @@ struct NodeState: ~Copyable, Sendable {
     /// Refuses a read request, because this node does not lead in the request's term.
     mutating func refuse(_ request: ReadIndexRequest, _ path: any ReplyPath, _ effects: inout Effects) {
         guard !ReachProbe.ignores(request, self) else { return }
-        answer(path, .readIndex(ReadIndexReply(term: currentTerm, id: request.id, index: nil)), &effects)
+        var reply = ReadIndexReply(term: currentTerm, id: request.id, index: nil)
+        if request.id == StartSurvey.id {
+            survey.noteQuestion(from: request.asker, now: now)
+            unreachable.recordContact(request.asker)
+            reply.knowledge = knowledge
+        }
+        answer(path, .readIndex(reply), &effects)
     }
 
     // MARK: Timers

@@ -55,6 +55,8 @@ enum Effect: Sendable {
     case rememberJoining
     /// Records on disk which cluster history this node's log belongs to.
     case keepHistoryID(UInt64)
+    /// Records on disk that a leader has contradicted the entries that are committed through this index.
+    case keepContradiction(LogIndex)
     case append(NodeID, StreamID, OutgoingAppend)
     indirect case heartbeat(NodeID, StreamID, HeartbeatRequest)
     case timeoutNow(NodeID, StreamID, TimeoutNowRequest)
@@ -146,7 +148,7 @@ struct Effects: Sendable {
             case .forward(_, let proposal): .fail([proposal.call], error)
             case .write, .reply, .replyAfterWrites, .requestVotes, .setStreams, .append, .heartbeat, .timeoutNow,
                 .relay, .askReadIndex, .checkAddress, .prepareConnections, .rememberJoining, .keepHistoryID,
-                .buildSnapshot, .abortBuild,
+                .keepContradiction, .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,
                 .sweepSessions, .digestState, .setGate, .trace:

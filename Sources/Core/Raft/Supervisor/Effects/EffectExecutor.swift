@@ -82,6 +82,10 @@ final class EffectExecutor: Sendable {
                         Diagnostic(
                             weight: .warning, text: "cannot record the id of the cluster's history on disk: \(error)"))
                 }
+            case .keepContradiction(let index):
+                do { try handle.keepContradiction(at: index) } catch {
+                    log(Diagnostic(weight: .warning, text: "cannot record on disk why this node has stopped: \(error)"))
+                }
             case .append(let peer, let id, let order):
                 streams.onLoop((order, peer, id)) { $0.append($1.0, to: $1.1, on: $1.2) }
             case .heartbeat(let peer, let id, let request):

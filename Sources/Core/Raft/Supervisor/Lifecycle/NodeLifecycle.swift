@@ -148,6 +148,7 @@ actor NodeLifecycle {
         logger.info(
             "started: \(node.hardState), log ends \(node.log.last), applied \(applied.index), incarnation \(incarnation)"
         )
+        if let contradiction = node.contradiction { logger.critical("stopped: \(contradiction.message)") }
         // The log can be ahead of the vote file's term only if the vote file lost a write. The log's term is then
         // right.
         if node.hardState != node.durableHardState {
@@ -172,6 +173,11 @@ actor NodeLifecycle {
             snapshots: SnapshotState(
                 builder: incarnation, isEnabled: stores.snapshots != nil && parts.applier.makesSnapshots,
                 newest: recovery.newest, now: loops.loop.now))
+        // A recovery leaves the record behind, because its log begins far beyond.
+        if let index = parts.handle.keptContradiction, (node.log.purged.index...node.log.last.index).contains(index) {
+            node.contradictedCommit = index
+        }
+        if node.membership.current != nil { node.survey.begin(now: node.now) }
         for id in recovery.unusable { node.snapshots.noteDamage(id) }
         // Releases before 0.8.0 could fill the disk with snapshots, and then no new one can be recorded.
         node.snapshots.isPruningDue = recovery.snapshots.count > 2 && recovery.unusable.isEmpty
