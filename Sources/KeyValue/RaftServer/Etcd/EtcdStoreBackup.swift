@@ -32,11 +32,11 @@ final class EtcdStoreBackup: EtcdBackup {
     func next(answer: @escaping Answer) {
         switch phase.withLock({ $0 }) {
         case .idle:
-            let isLeader = store.node.withStatus { $0.role == .leader }
             store.probe(isSerializable: false, for: caller) { [self] result in
-                // A leader's backup has every acknowledged write. Another node without a leader gives what it has, as in etcd.
-                if isLeader, case .failure(let error) = result { return answer(.failure(error)) }
-                begin(answer)
+                guard let error = result.failure else { return begin(answer) }
+                let advice =
+                    "this node cannot confirm that it has every acknowledged write. Ask another node, or save what this one has with `raft snapshot save --endpoint`"
+                answer(.failure(RPCStatus(error.code, "\(error.message): \(advice)")))
             }
         case .reading(let id, let offset, let writer): read(id, at: offset, writer, answer)
         case .complete: answer(.success(nil))
