@@ -27,19 +27,17 @@ struct ServiceTable: Sendable {
     ) async throws {
         let range = KeyRange(prefix: Array(Instance.prefix(of: service).utf8))
         while true {
-            var table: ServiceTable?
             do throws(RaftClientError) {
-                var events = client.watch(range).makeAsyncIterator()
+                var events = try await client.watch(range).makeAsyncIterator()
+                var table = ServiceTable(of: service)
+                for entry in try await client.range(from: range.from, upTo: range.upTo).entries {
+                    table.entries[entry.key] = entry
+                }
+                tell(table)
                 while let event = try await events.next() {
-                    switch event {
-                    case .progress where table == nil:
-                        var read = ServiceTable(of: service)
-                        try await read.fill(range, from: client)
-                        table = read
-                    case .progress: continue
-                    case .change(let change): table?.take(change)
-                    }
-                    if let table { tell(table) }
+                    guard case .change(let change) = event else { continue }
+                    table.take(change)
+                    tell(table)
                 }
             } catch {
                 // The watch was interrupted for so long that the history no longer covers the gap, or the read has
@@ -47,16 +45,6 @@ struct ServiceTable: Sendable {
                 // and a new read.
                 guard error.code == .compacted || error.code == .unavailable else { throw error }
             }
-        }
-    }
-
-    private mutating func fill(_ range: KeyRange, from client: KeyValueClient) async throws(RaftClientError) {
-        var from = range.from
-        while true {
-            let page = try await client.range(from: from, upTo: range.upTo)
-            for entry in page.entries { entries[entry.key] = entry }
-            guard page.hasMore, let last = page.entries.last else { return }
-            from = last.key + [0]
         }
     }
 

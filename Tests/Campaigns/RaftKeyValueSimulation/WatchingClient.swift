@@ -34,7 +34,11 @@ final class WatchingClient: @unchecked Sendable {
 
     func run() async {
         while true {
-            var events = begin().makeAsyncIterator()
+            var events: KeyWatch.Iterator
+            do throws(RaftClientError) { events = try await begin().makeAsyncIterator() } catch {
+                if error.code != .cancelled { groundTruth.fail("I26", "watch \(number) did not begin: \(error)") }
+                return
+            }
             var isOver = false
             // The last watch stays open until the end of the run.
             var left = group.isResting ? UInt64.max : 1 + random.next() % 60
@@ -65,7 +69,7 @@ final class WatchingClient: @unchecked Sendable {
         }
     }
 
-    private func begin() -> KeyWatch {
+    private func begin() async throws(RaftClientError) -> KeyWatch {
         groundTruth.tally.met(.watchBegan)
         range = profile.range(random.next())
         options.includesPrevious = random.next() % 3 == 0
@@ -87,7 +91,8 @@ final class WatchingClient: @unchecked Sendable {
             return client.watch(range, after: change.position, options)
         default:
             position = nil
-            return client.watch(range, options)
+            group.watching[number]?.waitsSince = groundTruth.now
+            return try await client.watch(range, options)
         }
     }
 

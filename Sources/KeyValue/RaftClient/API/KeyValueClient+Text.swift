@@ -50,7 +50,7 @@ extension KeyValueClient {
         try await get(Array(key.utf8), at: revision, consistency, timeout: timeout)
     }
 
-    /// Reads the first entries whose keys begin with `prefix`; see ``range(from:upTo:limit:_:timeout:)``.
+    /// Reads the entries whose keys begin with `prefix`; see ``range(from:upTo:limit:_:timeout:)``.
     public func range(
         prefix: String, limit: Int? = nil, _ consistency: Consistency = .linearizable, timeout: Duration? = nil
     ) async throws(RaftClientError) -> KeyValuePage {

@@ -117,24 +117,6 @@ public final class KeyValueClient: ClusterAdministration {
         return response.found
     }
 
-    /// Reads the first entries of a range.
-    ///
-    /// The range includes `from` and excludes `upTo`; by default it has no bounds. Without a `limit`, the page has as
-    /// many entries as the server sends in one answer.
-    public func range(
-        from: [UInt8] = [], upTo: [UInt8]? = nil, limit: Int? = nil, _ consistency: Consistency = .linearizable,
-        timeout: Duration? = nil
-    ) async throws(RaftClientError) -> KeyValuePage {
-        let limit = limit.map { UInt32(clamping: max($0, 1)) } ?? 0
-        let request = RangeRequest(from: from, upTo: upTo, limit: limit, consistency: consistency)
-        return try await router.call(
-            ClientMethods.range, request.encoded(), isRead: true, needsLeader: consistency.needsLeader,
-            first: router.nextReadEndpoint, timeout
-        ) {
-            bytes throws(RPCStatus) in try KeyValuePage(decoding: bytes)
-        }
-    }
-
     /// Returns the permissions of clients. Needs a certificate of role `admin`.
     package func accessRules(timeout: Duration? = nil) async throws(RaftClientError) -> AccessRules {
         try await router.call(ClientMethods.readAccess, [], isRead: true, timeout) { bytes throws(RPCStatus) in
@@ -142,7 +124,7 @@ public final class KeyValueClient: ClusterAdministration {
         }
     }
 
-    /// Whether permissions apply. Every client may ask.
+    /// Whether permissions are enabled for all clients. Every client may ask.
     package func enforcesPermissions(timeout: Duration? = nil) async throws(RaftClientError) -> Bool {
         try await router.call(ClientMethods.accessStatus, [], isRead: true, timeout) { bytes throws(RPCStatus) in
             try AccessStatusResponse(decoding: bytes).isEnforced

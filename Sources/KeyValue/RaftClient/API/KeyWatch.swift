@@ -40,19 +40,25 @@ public struct KeyWatch: AsyncSequence, Sendable {
     /// The sequence never ends.
     public typealias Element = WatchEvent
 
-    let client: KeyValueClient
-    let range: KeyRange
-    let start: ChangePosition?
-    let options: WatchOptions
+    fileprivate let client: KeyValueClient
+    fileprivate let range: KeyRange
+    fileprivate let start: ChangePosition?
+    fileprivate let options: WatchOptions
+    /// The session that a watch for new changes has begun, until an iterator takes it. Nil for other watches.
+    fileprivate var begun: Locked<WatchSession?>?
 
-    /// Creates an independent watch, which starts when its first event is requested.
-    public func makeAsyncIterator() -> Iterator { Iterator(self) }
+    /// Creates an independent watch. Every iterator starts at the same position, however late it is made.
+    public func makeAsyncIterator() -> Iterator {
+        let session = begun?.withLock { $0.take() } ?? WatchSession(self)
+        if begun != nil { session.announcePosition() }
+        return Iterator(session)
+    }
 
     /// The events of one watch. The watch ends when the iterator is released.
     public struct Iterator: AsyncIteratorProtocol {
         private let watch: WatchSession
 
-        fileprivate init(_ watch: KeyWatch) { self.watch = WatchSession(watch) }
+        fileprivate init(_ watch: WatchSession) { self.watch = watch }
 
         /// Waits for the next event, without a timeout. Never returns nil.
         ///
@@ -65,34 +71,41 @@ public struct KeyWatch: AsyncSequence, Sendable {
 }
 
 extension KeyValueClient {
-    /// Watches a range of keys.
+    /// Watches a range of keys for new changes.
     ///
     /// ```swift
-    /// for try await case .change(let change) in client.watch(KeyRange(prefix: Array("services/".utf8))) {
+    /// let watch = try await client.watch(KeyRange(prefix: "services/"))
+    /// for try await case .change(let change) in watch {
     ///     print(change.entry == nil ? "gone" : "set", change.revision)
     /// }
     /// ```
     ///
-    /// `revision` is the first revision whose changes are delivered, which must still be in the history; nil for only
-    /// the changes that have not been acknowledged when the watch begins.
-    public func watch(_ range: KeyRange = KeyRange(), from revision: UInt64? = nil) -> KeyWatch {
-        watch(range, from: revision, WatchOptions())
+    /// The watch has begun when the call returns, so it delivers every later change. Like the watch itself, the call waits
+    /// for the cluster without a timeout.
+    ///
+    /// - Throws: the errors of ``KeyWatch/Iterator/next()``.
+    public func watch(
+        _ range: KeyRange = KeyRange(), _ options: WatchOptions = WatchOptions()
+    ) async throws(RaftClientError) -> KeyWatch {
+        let session = WatchSession(KeyWatch(client: self, range: range, start: nil, options: options))
+        // The first event only tells the position. Each iterator repeats it.
+        _ = try await session.next()
+        let begun = Locked<WatchSession?>(nil)
+        begun.withLock { $0 = session }
+        return KeyWatch(client: self, range: range, start: session.position, options: options, begun: begun)
+    }
+
+    /// Watches a range of keys, starting with the changes of a revision, which must still be in the history.
+    public func watch(
+        _ range: KeyRange = KeyRange(), from revision: UInt64, _ options: WatchOptions = WatchOptions()
+    ) -> KeyWatch {
+        watch(range, after: ChangePosition(before: revision), options)
     }
 
     /// Watches a range of keys, starting after the given change.
-    public func watch(_ range: KeyRange = KeyRange(), after position: ChangePosition) -> KeyWatch {
-        watch(range, after: position, WatchOptions())
-    }
-
-    /// Watches a range of keys with options. Nodes of older versions refuse them.
-    ///
-    /// `revision` is as in ``watch(_:from:)``.
-    public func watch(_ range: KeyRange, from revision: UInt64? = nil, _ options: WatchOptions) -> KeyWatch {
-        KeyWatch(client: self, range: range, start: revision.map { ChangePosition(before: $0) }, options: options)
-    }
-
-    /// Watches a range of keys with options, starting after the given change.
-    public func watch(_ range: KeyRange, after position: ChangePosition, _ options: WatchOptions) -> KeyWatch {
+    public func watch(
+        _ range: KeyRange = KeyRange(), after position: ChangePosition, _ options: WatchOptions = WatchOptions()
+    ) -> KeyWatch {
         KeyWatch(client: self, range: range, start: position, options: options)
     }
 
@@ -125,7 +138,7 @@ final class WatchSession {
     /// The size of the messages that contained `events`. It is acknowledged once they have been consumed.
     private var heldBytes = 0
     /// The position after the last delivered event.
-    private var position: ChangePosition?
+    private(set) var position: ChangePosition?
 
     init(_ watch: KeyWatch) {
         self.watch = watch
@@ -134,6 +147,11 @@ final class WatchSession {
     }
 
     deinit { stream?.cancel() }
+
+    /// Makes the next event the progress through the current position.
+    func announcePosition() {
+        if let position { events.prepend((.progress(revision: position.revision), position)) }
+    }
 
     func next() async throws(RaftClientError) -> WatchEvent {
         while true {

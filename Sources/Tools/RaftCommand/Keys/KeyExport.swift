@@ -11,9 +11,8 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
         commandName: "export",
         abstract: "Write keys to standard output, one per line, also from a past revision or a backup.",
         discussion: """
-            Keys are written in byte order. They are read in parts, and each part is linearizable by itself, so the export \
-            may mix older and newer keys if they change meanwhile. With --revision or --backup, all keys are of one \
-            revision. The lines name the keys' leases. To bring back what revision 4711 deleted:
+            Keys are written in byte order, and are all of one revision. The lines name the keys' leases. \
+            To bring back what revision 4711 deleted:
 
               raft kv export app/ --revision 4710 > keys
               raft kv import - --if-absent --keep-leases < keys
@@ -37,29 +36,28 @@ struct KeyExport: AsyncParsableCommand, TakesBytes {
     }
 
     private func exportCluster() async throws {
-        let exported: Int? = try await options.withClient(.client) { client, _ in
-            var rest = range
+        try await options.withClient(.client) { client, _ in
+            var pages = KeyPages(KeyQuery(range, revision: past.revision), .linearizable, from: client)
             var count = 0
-            while true {
-                let page = try await page(of: rest, client)
-                let lines = page.entries.map { KeyLines.text($0) }
-                guard try Console.outPart(lines.joined()) else { return nil }
-                count += page.entries.count
-                guard page.hasMore, let last = page.entries.last else { return count }
-                rest.from = last.key + [0]
+            while let entries = try await next(of: &pages) {
+                guard try Console.outPart(entries.map { KeyLines.text($0) }.joined()) else { return }
+                count += entries.count
             }
+            report(count, of: past.revision)
         }
-        if let exported { report(exported, of: past.revision) }
     }
 
-    private func page(of range: KeyRange, _ client: KeyValueClient) async throws -> KeyValuePage {
-        guard let revision = past.revision else { return try await client.range(from: range.from, upTo: range.upTo) }
-        do throws(RaftClientError) {
-            let result = try await client.query(KeyQuery(range, revision: revision))
-            return KeyValuePage(entries: result.entries, hasMore: result.hasMore)
-        } catch {
+    /// What has been written cannot be taken back, so an export does not begin again after a compaction.
+    private func next(of pages: inout KeyPages) async throws -> [KeyValue]? {
+        do throws(RaftClientError) { return try await pages.next() } catch {
             guard error.code == .compacted else { throw error }
-            throw Failure(.refused, "\(error.message). A backup may still have that revision: add --backup FILE")
+            guard let revision = pages.revision else {
+                throw Failure(.refused, "\(error.message). A backup may still have that revision: add --backup FILE")
+            }
+            throw Failure(
+                .refused,
+                "the export is incomplete, because revision \(revision) was compacted meanwhile; repeat it, or run `raft snapshot save FILE` and add --backup FILE"
+            )
         }
     }
 

@@ -9,8 +9,7 @@ struct RangeCommand: AsyncParsableCommand, TakesBytes {
         abstract: "Print keys and their values, in byte order.",
         discussion: """
             Prints all keys, those with a prefix, or those between two bounds. Unprintable bytes are shown as \\xNN; with \
-            -o json, bytes that are not UTF-8 are base64. A large range is read in parts, and each part is consistent by \
-            itself. With --revision, all parts show the same state.
+            -o json, bytes that are not UTF-8 are base64. All keys are of one revision.
 
             \(Failure.exitCodeHelp)
             """)
@@ -46,30 +45,14 @@ struct RangeCommand: AsyncParsableCommand, TakesBytes {
 
     func run() async throws {
         if count { return try await printCount() }
-        let (first, upTo) = bounds
-        let (entries, hasMore) = try await options.withClient(.client) { client, _ in
-            var entries: [KeyValue] = []
-            var from = first
-            while true {
-                let left = limit.map { $0 - entries.count }
-                let page: KeyValuePage
-                if past.revision != nil || keysOnly {
-                    let query = KeyQuery(
-                        KeyRange(from: from, upTo: upTo), revision: past.revision,
-                        limit: left.map { UInt32(clamping: $0) },
-                        includesValues: !keysOnly)
-                    let result = try await client.query(query, read.consistency)
-                    page = KeyValuePage(entries: result.entries, hasMore: result.hasMore)
-                } else {
-                    page = try await client.range(from: from, upTo: upTo, limit: left, read.consistency)
-                }
-                entries += page.entries
-                guard page.hasMore, let last = page.entries.last, limit.map({ entries.count < $0 }) ?? true else {
-                    return (entries, page.hasMore)
-                }
-                from = last.key + [0]
-            }
+        let (from, upTo) = bounds
+        let query = KeyQuery(
+            KeyRange(from: from, upTo: upTo), revision: past.revision, limit: limit.map { UInt32(clamping: $0) },
+            includesValues: !keysOnly)
+        let page = try await options.withClient(.client) { client, _ in
+            try await client.allPages(of: query, read.consistency)
         }
+        let (entries, hasMore) = (page.entries, page.hasMore)
         switch options.output {
         case .table: try Console.out(Self.table(entries, keysOnly: keysOnly).text(color: Console.usesColor))
         case .json: try Console.out(Self.json(entries, hasMore).text + "\n")

@@ -39,7 +39,13 @@ struct Watch: AsyncParsableCommand, TakesBytes {
             var count = 0
             let wanted = WatchOptions(
                 includesPrevious: previous, includesPuts: !removedOnly, includesDeletes: !setOnly)
-            for try await event in client.watch(range.range, from: from, wanted) {
+            let watch: KeyWatch
+            if let from {
+                watch = client.watch(range.range, from: from, wanted)
+            } else {
+                watch = try await client.watch(range.range, wanted)
+            }
+            for try await event in watch {
                 if case .progress = event, !progress { continue }
                 let line =
                     options.output == .json

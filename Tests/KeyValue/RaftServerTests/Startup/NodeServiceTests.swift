@@ -255,23 +255,17 @@ struct NodeServiceTests {
         }
     }
 
-    @Test("A range larger than one answer arrives in parts, and the largest values are accepted")
+    @Test("A range larger than one answer arrives whole, and the largest values are accepted")
     func largeRange() async throws {
         try await withService { _, client in
             let value = [UInt8](repeating: 7, count: 1_572_864)
             for key in UInt8(0)..<4 { _ = try await client.put([key], value) }
             #expect(try await client.compareAndSwap([0], expecting: .value(value), value).isSwapped)
-            var from: [UInt8] = []
-            var keys: [[UInt8]] = []
-            while true {
-                let page = try await client.range(from: from)
-                for entry in page.entries {
-                    keys.append(entry.key)
-                    #expect(entry.value == value)
-                }
-                guard page.hasMore, let last = page.entries.last else { break }
-                from = last.key + [0]
-            }
+            let all = try await client.range()
+            #expect(!all.hasMore && all.entries.allSatisfy { $0.value == value })
+            let some = try await client.range(limit: 3)
+            #expect(some.hasMore && some.entries.count == 3)
+            let keys = all.entries.map(\.key)
             #expect(keys == [[0], [1], [2], [3]])
         }
     }

@@ -24,9 +24,9 @@ struct WatchTests {
     @Test("Watches of one key, of a prefix and of everything each get their changes once and in order")
     func told() async throws {
         try await lab.withService { _, client in
-            var one = client.watch(KeyRange(key: [1])).makeAsyncIterator()
-            var prefix = client.watch(KeyRange(prefix: [2])).makeAsyncIterator()
-            var all = client.watch().makeAsyncIterator()
+            var one = try await client.watch(KeyRange(key: [1])).makeAsyncIterator()
+            var prefix = try await client.watch(KeyRange(prefix: [2])).makeAsyncIterator()
+            var all = try await client.watch().makeAsyncIterator()
             for _ in 0..<1 {
                 // Each watch first reports where it begins.
                 for event in [try await one.next(), try await prefix.next(), try await all.next()] {
@@ -48,6 +48,25 @@ struct WatchTests {
             #expect(theirs == ["2=6", "2 gone"])
             let everything = try await next(5, &all)
             #expect(everything == ["1=5", "2=6", "1=7", "2 gone", "3=8"])
+        }
+    }
+
+    @Test("A watch has begun when its call returns, for every iterator")
+    func begun() async throws {
+        try await lab.withService { _, client in
+            let before = try await client.put([1], [4]).revision
+            let watch = try await client.watch(KeyRange(key: [1]))
+            let first = try await client.put([1], [5]).revision
+            for _ in 1...2 {
+                var iterator = watch.makeAsyncIterator()
+                guard case .progress(let start)? = try await iterator.next() else {
+                    Issue.record("the first event does not tell where the watch begins")
+                    return
+                }
+                #expect((before..<first).contains(start))
+                let told = try await next(1, &iterator)
+                #expect(told == ["1=5"])
+            }
         }
     }
 
@@ -80,7 +99,7 @@ struct WatchTests {
     @Test("A watch that is read slowly still gets every change, in messages of limited size")
     func late() async throws {
         try await lab.withService { _, client in
-            var iterator = client.watch(KeyRange(prefix: [])).makeAsyncIterator()
+            var iterator = try await client.watch(KeyRange(prefix: [])).makeAsyncIterator()
             _ = try await iterator.next()
             let value = [UInt8](repeating: 4, count: 100_000)
             // Far more than a node sends in advance.
@@ -110,7 +129,7 @@ struct WatchTests {
             streams[0].end(RPCStatus(.cancelled, "enough"))
             _ = await ends[0].status
             // The client retries until there is room.
-            var iterator = client.watch().makeAsyncIterator()
+            var iterator = try await client.watch().makeAsyncIterator()
             let first = try await iterator.next()
             #expect(first != nil)
             await connection.close()
@@ -145,7 +164,7 @@ struct WatchTests {
             let end = StreamEnd()
             let stream = connection.open(ClientMethods.watch, end)
             stream.send(WatchRequest(KeyRange(), after: nil).encoded())
-            let watching = client.watch()
+            let watching = try await client.watch()
             async let ended: RaftClientError? = {
                 do throws(RaftClientError) {
                     var iterator = watching.makeAsyncIterator()

@@ -149,7 +149,8 @@ final class LedgerClients: Sendable {
         while true {
             var reported: [Int: UInt64] = [:]
             do {
-                for try await case .change(let change) in client.watch(KeyRange(prefix: KeyLedger.prefix)) {
+                let watch = try await client.watch(KeyRange(prefix: KeyLedger.prefix))
+                for try await case .change(let change) in watch {
                     guard let number = KeyLedger.number(of: change.key) else {
                         throw ChaosFailure("a watch shows a key that nobody wrote")
                     }
