@@ -131,7 +131,7 @@ package final class EtcdConnection: Sendable {
         return call
     }
 
-    /// Whether etcd checks permissions; nil if it does not tell.
+    /// Whether etcd checks permissions; nil if it has no service for users.
     package func checksPermissions(timeout: Duration) async throws(RPCStatus) -> Bool? {
         do throws(RPCStatus) {
             var isEnabled = false
@@ -148,6 +148,7 @@ package final class EtcdConnection: Sendable {
         do throws(RPCStatus) { _ = try await call("Auth/Authenticate", [], timeout: timeout) } catch {
             if error.code == EtcdError.authenticationOff.code { return false }
             if error.code == .invalidArgument { return true }
+            guard error.code == .unimplemented else { throw error }
         }
         return nil
     }

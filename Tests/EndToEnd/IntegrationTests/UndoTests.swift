@@ -28,6 +28,7 @@ struct UndoTests {
             raft kv export --revision $before > keys
             cmp current keys
             cat backup.gz | env -u RAFT_CONTEXT "$RAFT" kv export --backup - --revision $before | cmp - keys
+            raft kv import - --prefix app/live < keys 2> log || echo "code $?"
             raft kv import - --prefix app/ --if-absent --keep-leases < keys 2>&1
             raft range | awk 'NR > 1 { print $1, $3 }'
             raft lease revoke $live > log
@@ -35,6 +36,7 @@ struct UndoTests {
             head -c -4 backup.gz | raft kv export --backup - || echo "code $?"
             """#, environment: ["RAFT_CONTEXT": cluster.context], in: cluster.directory.path)
         let expected = """
+            code 1
             imported 2 keys; left out 1 that exist; left out 1 whose lease has ended
             app/gone old
             app/live old

@@ -43,6 +43,20 @@ struct KeyLinesTests {
         }
     }
 
+    @Test("A line with a lease is refused unless it can keep that lease")
+    func refusedLeases() throws {
+        func isRefused(_ lease: String, keepsLeases: Bool) throws -> Bool {
+            let line = try #require(try KeyLines.parse(#"{"key":"YQ==","lease":\#(lease)}"#.utf8, number: 1))
+            return LineImport.refusal(of: line, keepsLeases: keepsLeases) != nil
+        }
+        #expect(try isRefused("7", keepsLeases: false))
+        #expect(try !isRefused("7", keepsLeases: true))
+        for keepsLeases in [false, true] {
+            #expect(try isRefused(#""694d7a""#, keepsLeases: keepsLeases))
+            for none in ["0", #""0""#, "null"] { #expect(try !isRefused(none, keepsLeases: keepsLeases)) }
+        }
+    }
+
     @Test("The id of a lease survives a line exactly", arguments: [1, 0x4000_0000_0000_0001, .max] as [UInt64])
     func leases(id: UInt64) throws {
         let text = KeyLines.text(KeyValue(key: [97], value: [], revision: 4, lease: id))

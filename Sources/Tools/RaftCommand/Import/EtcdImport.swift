@@ -119,7 +119,9 @@ final class EtcdImport: Sendable {
         while true {
             do {
                 var summary = try await connected { connection in
-                    try await self.keepingLeases(connection) { try await self.copy(connection) }
+                    // Either side may change its permissions during an import, so each connection asks again.
+                    try await self.permissions(connection).check()
+                    return try await self.keepingLeases(connection) { try await self.copy(connection) }
                 }
                 if isLast {
                     summary.dividedCount = state.withLock { $0.dividedCount }
@@ -132,6 +134,7 @@ final class EtcdImport: Sendable {
                 }
                 report("copied \(summary.keyCount) keys of revision \(summary.revision); following the changes of etcd")
                 try await connected { connection in
+                    try await self.permissions(connection).check()
                     try await self.keepingLeases(connection) { try await self.follow(connection) }
                 }
                 isLast = true

@@ -6,6 +6,8 @@ protocol ImportTarget: Sendable {
     func read(_ query: KeyQuery) async throws(RaftClientError) -> KeyQueryResult
     func write(_ transaction: NestedTransaction) async throws(RaftClientError)
     func leases() async throws(RaftClientError) -> [LeaseSummary]
+    /// Whether permissions are enabled for all clients.
+    func enforcesPermissions() async throws(RaftClientError) -> Bool
     /// Returns false if the lease has ended.
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool
     /// Raises the cluster's revision to `revision` if it is lower, and deletes the history before it.
@@ -18,6 +20,7 @@ struct ClusterTarget: ImportTarget {
     func read(_ query: KeyQuery) async throws(RaftClientError) -> KeyQueryResult { try await client.query(query) }
     func write(_ transaction: NestedTransaction) async throws(RaftClientError) { _ = try await client.txn(transaction) }
     func leases() async throws(RaftClientError) -> [LeaseSummary] { try await client.leases() }
+    func enforcesPermissions() async throws(RaftClientError) -> Bool { try await client.enforcesPermissions() }
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool {
         try await client.keepLeaseAlive(lease) != nil
     }

@@ -13,8 +13,8 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
         abstract: "Set keys from lines of standard input, or copy them from a running etcd.",
         discussion: """
             With -, existing keys get the new value; keys that are not in the input are kept. The lines are applied in \
-            order, in batches. After a failure, import the same lines again: that is safe. Without --keep-leases, \
-            keys lose their leases, and the command says how many.
+            order, in batches. After a failure, import the same lines again: that is safe. A line with a lease needs \
+            --keep-leases.
 
             With --etcd, all keys of an etcd cluster (3.4 or newer) are copied with their leases, and then its changes, \
             in their order, until you press Ctrl-C. Before the end all keys are compared once more:
@@ -24,7 +24,8 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
               3. When every change is copied, stop the programs that write to etcd, and press Ctrl-C.
               4. When the command has ended, start the programs with the addresses of this cluster.
 
-            If etcd comes back with older or other data, the command ends and removes nothing.
+            If etcd comes back with older or other data, the command ends and removes nothing. If etcd checks \
+            permissions, this cluster must too: see `raft auth enable`.
 
             Write nothing to the copied keys here before the command has ended: it would be overwritten. After an \
             interruption, run it again with --replace; only what differs is written. Revisions and versions of keys are \
@@ -55,7 +56,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
     @Flag(
         help: """
             At the end, also copy the users and roles of etcd, without passwords. Needs the role root there, and the \
-            context's admin certificate. Does not enable permissions.
+            context's admin certificate.
             """)
     var users = false
     @Flag(help: "End as soon as every change is copied, without Ctrl-C.") var untilCaughtUp = false
@@ -109,13 +110,6 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             var job = LineImport(client, range: range, ifAbsent: ifAbsent, keepsLeases: keepLeases)
             var number = 0
             var lines = LineReader()
-            defer {
-                if job.detachedCount > 0 {
-                    Console.error(
-                        "\(job.detachedCount) keys had a lease, and have none here, so they never expire; --keep-leases keeps those of this cluster, and `raft kv import --etcd` copies leases"
-                    )
-                }
-            }
             while true {
                 let parsed: KeyLines.Line?
                 do throws(Failure) {
@@ -152,7 +146,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             let job = EtcdImport(
                 from: source, to: ClusterTarget(client: client), settings, clock: client.clock
             ) { Console.error($0) }
-            let before = try await permissions(job, client)
+            let before = try await job.connected { try await job.permissions($0) }
             Console.error(before.text(copiesUsers: users))
             if users { try await importUsers(job, writes: false) }
             if dryRun {
@@ -160,6 +154,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
                 survey.permissions = before
                 try Console.out(options.output == .json ? survey.json.text + "\n" : survey.text)
                 let isRefused = survey.presentCount > 0 && !replace || survey.problemCount > 0 && !skipOversized
+                try before.check()
                 // The output has said why.
                 if isRefused { throw Failure(.refused, "") }
                 return
@@ -167,10 +162,6 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             let summary = try await Self.stoppable(job)
             Console.error(summary.text, prefix: "")
             if users { try await importUsers(job, writes: true) }
-            // The first warning may be days old.
-            if before.inEtcd == true, (try? await client.enforcesPermissions()) == false {
-                Console.error(ImportPermissions(inEtcd: true, inCluster: false).text(copiesUsers: users))
-            }
         }
     }
 
@@ -192,12 +183,6 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             }
             throw CancellationError()
         }
-    }
-
-    func permissions(_ job: EtcdImport, _ client: KeyValueClient) async throws -> ImportPermissions {
-        ImportPermissions(
-            inEtcd: try await job.connected { try? await $0.checksPermissions(timeout: job.settings.timeout) },
-            inCluster: try? await client.enforcesPermissions())
     }
 
     /// Checks that the users and roles of etcd can be copied, and copies them if `writes` is set.

@@ -10,8 +10,6 @@ struct LineImport {
     /// Whether each lease existed when it was looked up.
     private var leases: [UInt64: Bool] = [:]
     private var importedCount = 0, presentCount = 0, endedCount = 0
-    /// How many keys have lost their lease.
-    private(set) var detachedCount = 0
 
     init(_ client: KeyValueClient, range: KeyRange, ifAbsent: Bool, keepsLeases: Bool) {
         (self.client, self.range, self.ifAbsent, self.keepsLeases) = (client, range, ifAbsent, keepsLeases)
@@ -24,14 +22,25 @@ struct LineImport {
 
     mutating func add(_ line: KeyLines.Line) async throws {
         guard range.contains(line.key) else { return }
-        if line.hasLease, !keepsLeases { detachedCount += 1 }
-        if line.hasLease, keepsLeases, line.lease == nil {
+        if let reason = Self.refusal(of: line, keepsLeases: keepsLeases) {
             try await flush()
-            throw Failure(
-                .refused,
-                "the lease of key \"\(ByteText.shown(line.key))\" is not an exact id; the lines before it are imported")
+            throw Failure(.refused, "\(reason). The lines before it are imported")
         }
-        if let full = batches.add(line.key, line.value, lease: keepsLeases ? line.lease : nil) { try await write(full) }
+        if let full = batches.add(line.key, line.value, lease: line.lease) { try await write(full) }
+    }
+
+    /// A key never loses its lease unasked, because a lock would then be held for ever. Nor does it keep the lease unasked,
+    /// because in another cluster the id may be that of another lease.
+    static func refusal(of line: KeyLines.Line, keepsLeases: Bool) -> String? {
+        guard line.hasLease else { return nil }
+        let key = "key \"\(ByteText.shown(line.key))\""
+        let permanent = "To make such keys permanent, pass the lines through `jq -c 'del(.lease)'`"
+        guard keepsLeases else {
+            return
+                "\(key) has a lease, and would never expire here. Add --keep-leases to attach it to that lease, or to leave it out if this cluster has no such lease. \(permanent)"
+        }
+        guard line.lease == nil else { return nil }
+        return "the lease of \(key) is not an exact id; correct or remove the line. \(permanent)"
     }
 
     mutating func flush() async throws { try await write(batches.take()) }

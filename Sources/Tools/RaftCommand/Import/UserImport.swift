@@ -100,24 +100,3 @@ struct UserImport {
         return lines
     }
 }
-
-/// Whether permissions are enabled on each side of an import; nil if that side does not tell.
-struct ImportPermissions: Hashable, Sendable {
-    var inEtcd: Bool?
-    var inCluster: Bool?
-
-    func text(copiesUsers: Bool) -> String {
-        func word(_ isEnabled: Bool?) -> String { isEnabled.map { $0 ? "enabled" : "disabled" } ?? "unknown" }
-        let state = "permissions are \(word(inEtcd)) in etcd, and \(word(inCluster)) in this cluster"
-        guard inEtcd == true else { return state }
-        let users = copiesUsers ? "" : "; --users copies the users and roles of etcd"
-        guard inCluster == false else { return state + users }
-        return "warning: \(state): every client may use every copied key until you run `raft auth enable`" + users
-    }
-
-    var json: JSON {
-        .object([
-            .init("etcd", inEtcd.map { .bool($0) } ?? .null), .init("cluster", inCluster.map { .bool($0) } ?? .null),
-        ])
-    }
-}

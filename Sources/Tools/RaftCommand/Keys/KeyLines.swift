@@ -44,6 +44,7 @@ enum KeyLines {
             let id =
                 (try? fields.decode(Double.self, forKey: lease))
                 ?? (try? fields.decode(String.self, forKey: lease)).flatMap(Double.init)
+            let namesLease = try fields.contains(lease) && !fields.decodeNil(forKey: lease)
             let text =
                 (try? fields.decode(String.self, forKey: lease))
                 ?? (try? fields.decode(Int64.self, forKey: lease)).map { "\($0)" }
@@ -52,7 +53,7 @@ enum KeyLines {
                 key: Array(try fields.decode(Data.self, forKey: Name(stringValue: "key"))),
                 // Etcd omits an empty value.
                 value: Array(try fields.decodeIfPresent(Data.self, forKey: Name(stringValue: "value")) ?? Data()),
-                hasLease: id ?? 0 != 0, lease: exact == 0 ? nil : exact)
+                hasLease: namesLease && id != 0, lease: exact == 0 ? nil : exact)
         }
     }
 

@@ -21,6 +21,7 @@ private final class MemoryTarget: ImportTarget {
         var revision: UInt64 = 1
         /// The number of transactions before each raise of the revision.
         var raises: [Int] = []
+        var enforcesPermissions = false
     }
     let state = Locked(State())
 
@@ -78,6 +79,8 @@ private final class MemoryTarget: ImportTarget {
         state.withLock { $0.leases.map { LeaseSummary(id: $0.key, milliseconds: $0.value, keyCount: 0) } }
     }
 
+    func enforcesPermissions() async throws(RaftClientError) -> Bool { state.withLock { $0.enforcesPermissions } }
+
     func keepAlive(_ lease: UInt64) async throws(RaftClientError) -> Bool {
         state.withLock { state in
             state.keptAlive.insert(lease)
@@ -132,6 +135,23 @@ struct EtcdImportTests {
             throw error
         }
         await lab.etcd.stop()
+    }
+
+    @Test("Nothing is copied from an etcd that checks permissions until the cluster does too")
+    func protected() async throws {
+        try await withLab { lab in
+            lab.etcd.commit(["a": "1"])
+            lab.etcd.state.withLock { $0.checksPermissions = true }
+            var settings = EtcdImport.Settings()
+            settings.endsWhenCaughtUp = true
+            let job = try lab.job(settings)
+            let failure = await #expect(throws: Failure.self) { try await job.run() }
+            #expect(failure?.code == .refused)
+            #expect(lab.target.keys.isEmpty && lab.target.state.withLock { $0.raises.isEmpty })
+            lab.target.state.withLock { $0.enforcesPermissions = true }
+            _ = try await lab.job(settings).run()
+            #expect(lab.target.keys == ["a": "1"])
+        }
     }
 
     @Test("Keys, leases and later changes are copied; a transaction stays one; the end comes when asked for")

@@ -26,6 +26,7 @@ final class ScriptedEtcd: Sendable {
         /// Called before the answer to each of them, with its number.
         var beforeLaterPage: (@Sendable (_ number: Int, inout State) -> Void)?
         var refusesConnections = false
+        var checksPermissions = false
         /// Nil if the status is refused.
         var commitIndex: UInt64? = 4
 
@@ -120,6 +121,11 @@ final class ScriptedEtcd: Sendable {
                     EtcdRangeResponse(
                         revision: state.revision, entries: entries, hasMore: entries.count < all.count,
                         count: Int64(all.count)))
+            }
+        case "/etcdserverpb.Auth/AuthStatus":
+            return state.withLock { state in
+                let isEnabled = state.checksPermissions
+                return state.header.response { writer in writer.put(2, isEnabled) }
             }
         case "/etcdserverpb.Maintenance/Status":
             return try state.withLock { state in

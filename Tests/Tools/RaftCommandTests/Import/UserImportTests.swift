@@ -67,10 +67,12 @@ struct UserImportTests {
         #expect(UserImport(from: etcd, to: try apply(local, to: etcd)).bystanders.isEmpty)
     }
 
-    @Test("An import warns exactly if guarded keys become open", arguments: [true, false, nil], [true, false, nil])
-    func warning(inEtcd: Bool?, inCluster: Bool?) {
-        let text = ImportPermissions(inEtcd: inEtcd, inCluster: inCluster).text(copiesUsers: false)
-        #expect(text.hasPrefix("warning") == (inEtcd == true && inCluster == false))
-        #expect(text.contains("--users") == (inEtcd == true))
+    @Test(
+        "An import is refused exactly if guarded keys would become open", arguments: [true, false, nil], [true, false])
+    func refusal(inEtcd: Bool?, inCluster: Bool) {
+        let permissions = ImportPermissions(inEtcd: inEtcd, inCluster: inCluster)
+        let isRefused = (try? permissions.check()) == nil
+        #expect(isRefused == (inEtcd == true && !inCluster))
+        #expect(permissions.text(copiesUsers: false).contains("--users") == (inEtcd == true))
     }
 }
