@@ -10,7 +10,7 @@ package final class PublishedState: Sendable {
     private let lastChange = Atomic<UInt64>(0)
     private let revisionOffset = Atomic<UInt64>(0)
     private let compactedEntry = Atomic<UInt64>(0)
-    private let enforces = Atomic(false)
+    private let hasRulesInForce = Atomic(false)
     private let isFull = Atomic(false)
     private let access = Locked<(policy: AccessPolicy, ledger: UserLedger?)>((AccessPolicy(), nil))
     private let observer = LockedFunction<Bool>()
@@ -23,10 +23,11 @@ package final class PublishedState: Sendable {
     package var offset: UInt64 { revisionOffset.load(ordering: .acquiring) }
     /// The index of the last entry whose history is deleted.
     package var compactedIndex: UInt64 { compactedEntry.load(ordering: .acquiring) }
-    package var isEnforced: Bool { enforces.load(ordering: .acquiring) }
+    /// Whether a command must name its caller, because the rules apply to somebody.
+    package var needsCallers: Bool { hasRulesInForce.load(ordering: .acquiring) }
     package var policy: AccessPolicy { access.withLock { $0.policy } }
     /// Whether permissions, limits or the quota can refuse any command.
-    package var isRestricted: Bool { isEnforced || isFull.load(ordering: .relaxed) }
+    package var isRestricted: Bool { needsCallers || isFull.load(ordering: .relaxed) }
 
     /// Whether it is worth asking ``KeyValueMachine/refusal(of:by:)``.
     package func mayRefuse(_ command: StoreCommand, by user: String) -> Bool {
@@ -67,7 +68,7 @@ package final class PublishedState: Sendable {
             return access.policy !== head.policy
         }
         isFull.store(head.isFull, ordering: .relaxed)
-        enforces.store(head.isEnforced, ordering: .releasing)
+        hasRulesInForce.store(head.needsCallers, ordering: .releasing)
         revisionOffset.store(head.offset, ordering: .releasing)
         lastChange.store(head.changeRevision(at: head.current), ordering: .releasing)
         currentRevision.store(head.current, ordering: .sequentiallyConsistent)

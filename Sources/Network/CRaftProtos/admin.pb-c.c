@@ -5617,7 +5617,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__read_snapshot_response__descri
   (ProtobufCMessageInit) raft__admin__v1__read_snapshot_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__field_descriptors[2] =
+static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__field_descriptors[3] =
 {
   {
     "rules",
@@ -5643,15 +5643,28 @@ static const ProtobufCFieldDescriptor raft__admin__v1__read_access_response__fie
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "rules_with_scope",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ReadAccessResponse, rules_with_scope),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__read_access_response__field_indices_by_name[] = {
   0,   /* field[0] = rules */
   1,   /* field[1] = rules_with_limits */
+  2,   /* field[2] = rules_with_scope */
 };
 static const ProtobufCIntRange raft__admin__v1__read_access_response__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 2 }
+  { 0, 3 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descriptor =
 {
@@ -5661,14 +5674,14 @@ const ProtobufCMessageDescriptor raft__admin__v1__read_access_response__descript
   "Raft__Admin__V1__ReadAccessResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ReadAccessResponse),
-  2,
+  3,
   raft__admin__v1__read_access_response__field_descriptors,
   raft__admin__v1__read_access_response__field_indices_by_name,
   1,  raft__admin__v1__read_access_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__read_access_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__change_access_request__field_descriptors[1] =
+static const ProtobufCFieldDescriptor raft__admin__v1__change_access_request__field_descriptors[2] =
 {
   {
     "change",
@@ -5682,14 +5695,27 @@ static const ProtobufCFieldDescriptor raft__admin__v1__change_access_request__fi
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "newer_change",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__ChangeAccessRequest, newer_change),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__change_access_request__field_indices_by_name[] = {
   0,   /* field[0] = change */
+  1,   /* field[1] = newer_change */
 };
 static const ProtobufCIntRange raft__admin__v1__change_access_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 1 }
+  { 0, 2 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__change_access_request__descriptor =
 {
@@ -5699,7 +5725,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__change_access_request__descrip
   "Raft__Admin__V1__ChangeAccessRequest",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__ChangeAccessRequest),
-  1,
+  2,
   raft__admin__v1__change_access_request__field_descriptors,
   raft__admin__v1__change_access_request__field_indices_by_name,
   1,  raft__admin__v1__change_access_request__number_ranges,

@@ -68,7 +68,7 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let tooManyOperations = Reason("tooManyOperations")
         /// A read asks for a revision that does not exist yet.
         public static let futureRevision = Reason("futureRevision")
-        /// Permissions were enabled while a command of a session was on its way. It can be repeated.
+        /// Permissions began to apply while a command of a session was on its way. The client repeats it.
         public static let noCaller = Reason("noCaller")
         /// A call like this one has trapped or hangs, so it is not run until the quarantine ends.
         public static let held = Reason("held")

@@ -58,7 +58,13 @@ final class GroundTruth: @unchecked Sendable {
                 transaction.isUnbounded = false
                 command = .transaction(transaction)
             }
-            store.apply(command, at: index)
+            var drawnID: UInt64?
+            if case .grant(let milliseconds, let id) = StoreCommand(command) {
+                // The server adds this too.
+                drawnID = id
+                command = .grant(milliseconds: milliseconds)
+            }
+            store.apply(command, at: index, leaseID: drawnID)
             term = id.term
             note(command, at: index, appendedAt)
         }
@@ -77,7 +83,9 @@ final class GroundTruth: @unchecked Sendable {
             }
         }
         switch command {
-        case .grant(let milliseconds): leases.granted(index, milliseconds: milliseconds, in: term)
+        case .grant(let milliseconds):
+            guard case .granted(let id) = store.applied[index]?.output else { return }
+            leases.granted(id, milliseconds: milliseconds, in: term)
         case .revoke(let lease):
             guard case .revoked(wasThere: true, let keyCount) = store.applied[index]?.output else { return }
             if keyCount > 0 { tally.met(.keysWentWithLease) }

@@ -112,7 +112,8 @@ final class KeyValueProcess: @unchecked Sendable {
         limits.history = HistoryLimits(maximumRevisions: profile.historyRevisions)
         limits.watchWindowBytes = profile.windowBytes
         limits.watchPageBytes = profile.pageBytes
-        let front = KeyValueFrontend(node: node, machine.value.published, limits, spans: spans) { [lie] in
+        let front = KeyValueFrontend(node: node, machine.value.published, limits, spans: spans, seed: ~parts.seed) {
+            [lie] in
             switch lie {
             case .hastensLeases: loop.now * 3 / 2
             case .stopsLeases: .zero

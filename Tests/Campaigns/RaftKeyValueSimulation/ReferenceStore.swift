@@ -11,6 +11,8 @@ struct ReferenceStore {
     }
     struct Lease {
         var milliseconds: UInt64
+        /// The revision that granted it.
+        var granted: UInt64
         /// The revision that ended it, or nil.
         var ended: UInt64?
     }
@@ -33,8 +35,6 @@ struct ReferenceStore {
     /// All keys that ever existed, in order.
     private(set) var keys: [[UInt8]] = []
     private(set) var leases: [UInt64: Lease] = [:]
-    /// The ids of all leases, in the order in which they were granted.
-    private(set) var leaseIDs: [UInt64] = []
     /// The revision of each compaction, and the last revision that it removed.
     private(set) var compactions: [(at: UInt64, through: UInt64)] = []
 
@@ -63,7 +63,7 @@ struct ReferenceStore {
     func compacted(at revision: UInt64) -> UInt64 { compactions.last { $0.at <= revision }?.through ?? 0 }
 
     func leases(at revision: UInt64) -> [LeaseSummary] {
-        let live = leaseIDs.filter { $0 <= revision && leases[$0]!.ended ?? .max > revision }
+        let live = leases.filter { $0.value.granted <= revision && $0.value.ended ?? .max > revision }.keys.sorted()
         guard !live.isEmpty else { return [] }
         // To simulate `keepsLeftKeys`, use the last put of each key that had a lease.
         let held =
@@ -134,14 +134,15 @@ struct ReferenceStore {
     /// Skips an entry that is not a command.
     mutating func pass(_ index: UInt64) { last = index }
 
-    mutating func apply(_ command: KeyValueCommand, at revision: UInt64) {
-        let output = take(command, revision)
+    /// - Parameter leaseID: The id that a node has drawn for a grant.
+    mutating func apply(_ command: KeyValueCommand, at revision: UInt64, leaseID: UInt64?) {
+        let output = take(command, revision, leaseID: leaseID ?? revision)
         applied[revision] = Applied(command: command, output: output)
         last = revision
         lastCommand = revision
     }
 
-    private mutating func take(_ command: KeyValueCommand, _ revision: UInt64) -> KeyValueOutput {
+    private mutating func take(_ command: KeyValueCommand, _ revision: UInt64, leaseID: UInt64) -> KeyValueOutput {
         switch command {
         case .put(let key, let value):
             return .done(revision: revision, previous: put(key, value, nil, revision)?.revision)
@@ -167,9 +168,8 @@ struct ReferenceStore {
             if now > before { compactions.append((revision, now)) }
             return .compacted(through: now)
         case .grant(let milliseconds):
-            leases[revision] = Lease(milliseconds: milliseconds)
-            leaseIDs.append(revision)
-            return .granted(lease: revision)
+            leases[leaseID] = Lease(milliseconds: milliseconds, granted: revision)
+            return .granted(lease: leaseID)
         case .revoke(let id):
             guard let lease = leases[id], lease.ended == nil else { return .revoked(wasThere: false, keyCount: 0) }
             let going = entries(at: revision).filter { $0.lease == id && lie != .keepsKeysOfLeases }

@@ -18,6 +18,7 @@ struct ClusterTests {
             try await Task.sleep(for: .milliseconds(200))
         }
         #expect(try await cluster.run("auth", "grant", "dev", "own/fixed/", "read").code == 0)
+        #expect(try await cluster.run("get", "other/a").code == 6, "a grant confines its user at once")
         #expect(try await cluster.run("auth", "enable").code == 0)
         #expect(try await cluster.run("auth", "list").text.contains("own/fixed/"))
         #expect(try await cluster.run("put", "own/a", "1").code == 0)

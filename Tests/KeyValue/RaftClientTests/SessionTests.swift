@@ -53,6 +53,17 @@ struct SessionTests {
         }
     }
 
+    @Test("A write that has crossed the first grant of a permission is made again with a new number")
+    func crossesGrant() async throws {
+        let seen = Seen()
+        node("a", seen) { number throws(RPCStatus) in
+            guard number > 1 else { throw RPCStatus(refusing: "repeat it", code: "noCaller") }
+            return Self.done
+        }
+        #expect(try await client(["a"]).put([1], [1]).revision == 7)
+        #expect(seen.puts.withLock { Set($0.map { $0?.sequence }).count } == 2)
+    }
+
     private func request(_ session: UInt64, _ sequence: UInt64, _ lowest: UInt64) -> SessionRequest {
         SessionRequest(
             session: SessionID(session), sequence: Self.offset + sequence, lowestUnanswered: Self.offset + lowest)

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOEmbedded
+import RaftKeyValueModel
 import Testing
 
 @testable import RaftEtcd
@@ -97,6 +98,22 @@ struct HTTP1ConnectionTests {
         #expect(nothing.contains(#""code":5,"message":"this server has no method /v3/kv/nothing""#))
         #expect(try lab.send("GET /v3/kv/range HTTP/1.1\r\n\r\n").hasPrefix("HTTP/1.1 405 Method Not Allowed\r\n"))
         #expect(try lab.post("/v3/auth/authenticate", "{}").contains("etcdserver: authentication is not enabled"))
+    }
+
+    @Test(
+        "A login under another name than the certificate's is refused while rules apply to either",
+        arguments: [
+            (AccessChange.enforce(true), true), (.confine(user: "a", [], .read), true),
+            (.confine(user: "b", [], .read), true), (.confine(user: "c", [], .read), false), (.addUser("b"), false),
+        ])
+    func login(change: AccessChange, isRefused: Bool) throws {
+        let lab = try Lab()
+        let admin = EtcdCaller(try Principal(cluster: "c", role: .admin, name: "ops"), timeout: nil)
+        lab.backend.changeAccess(change, for: admin) { _ in }
+        let ignored = "etcdserver: authentication is not enabled"
+        #expect(try lab.post("/v3/auth/authenticate", #"{"name":"a","password":"x"}"#).contains(ignored))
+        let answer = try lab.post("/v3/auth/authenticate", #"{"name":"b","password":"x"}"#)
+        #expect(answer.contains(isRefused ? "etcdserver: authentication failed" : ignored))
     }
 
     @Test("A watch answers with one line for each response, until the client closes the connection")

@@ -544,7 +544,7 @@ struct  Raft__Client__V1__AccessStatusResponse
 {
   ProtobufCMessage base;
   /*
-   * Whether permissions apply.
+   * Whether permissions are enabled for all clients.
    */
   protobuf_c_boolean enabled;
 };

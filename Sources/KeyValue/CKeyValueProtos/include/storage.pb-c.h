@@ -88,11 +88,11 @@ struct  Raft__Storage__V1__KeyValueCommand
    */
   uint64_t compact_through;
   /*
-   * Only for grant, which has no other field.
+   * Only for grant.
    */
   uint64_t lease_milliseconds;
   /*
-   * Only for revoke, which has no other field.
+   * Only for revoke, which has no other field, and for grant: the id that a node has drawn, or 0 for the revision.
    */
   uint64_t lease;
   /*

@@ -6,7 +6,7 @@ extension KeyValueClient {
     /// Creates a lease. If it is not kept alive for `time`, all keys that were put with it are removed atomically.
     ///
     /// `time` is from one second to one year, with a precision of milliseconds.
-    /// - Returns: the id of the lease, which is the revision at which it was created.
+    /// - Returns: the id of the lease, which is random and below 2^53.
     public func grantLease(for time: Duration, timeout: Duration? = nil) async throws(RaftClientError) -> UInt64 {
         let milliseconds = UInt64(min(max(0, time / .milliseconds(1)), 1e15))
         return try await router.write(ClientMethods.grantLease, timeout) {

@@ -13,15 +13,17 @@ package struct ReadAccessResponse: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         var writer = WireWriter()
-        writer.put(1, rules.encoded())
+        writer.put(1, rules.withoutScope.encoded())
+        if rules.hasScope { writer.put(3, rules.encoded()) }
         return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
         let encoded = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__read_access_response__unpack
-        ) {
-            ProtobufCodec.bytes($0.pointee.rules_with_limits.len > 0 ? $0.pointee.rules_with_limits : $0.pointee.rules)
+        ) { message in
+            let fields = [message.pointee.rules_with_scope, message.pointee.rules_with_limits]
+            return ProtobufCodec.bytes(fields.first { $0.len > 0 } ?? message.pointee.rules)
         }
         do { rules = try AccessRules(decoding: encoded[...]) } catch {
             throw RPCStatus(.invalidArgument, error.message)
@@ -36,14 +38,16 @@ package struct ChangeAccessRequest: Hashable, Sendable {
 
     package func encoded() -> [UInt8] {
         var writer = WireWriter()
-        writer.put(1, change.encoded())
+        // A node of 0.8.0 reads only the first field.
+        writer.put(1, change.inVersion4.encoded())
+        if change.isNewInVersion5 { writer.put(2, change.encoded()) }
         return writer.bytes
     }
 
     package init(decoding bytes: [UInt8]) throws(RPCStatus) {
         let encoded = try ProtobufCodec.decode(
             bytes, budget: ClientMethods.unpackBudget, unpack: raft__admin__v1__change_access_request__unpack
-        ) { ProtobufCodec.bytes($0.pointee.change) }
+        ) { ProtobufCodec.bytes($0.pointee.newer_change.len > 0 ? $0.pointee.newer_change : $0.pointee.change) }
         do { change = try AccessChange(decoding: encoded[...]) } catch {
             throw RPCStatus(.invalidArgument, error.message)
         }

@@ -8,13 +8,35 @@ struct AuthService {
     let backend: any EtcdBackend
 
     func offer(_ calls: inout CallTable) {
-        let nothing = MessageShape(etcd__nothing__init)
-        // Clients that have a name and a password continue without them after this error.
         calls.register(
-            "etcdserverpb.Auth/Authenticate", Callers.all, pages: ["auth/authenticate"], nothing, nothing,
-            .unary { call in call.fail(EtcdError.authenticationOff) })
+            "etcdserverpb.Auth/Authenticate", Callers.all, pages: ["auth/authenticate"],
+            MessageShape(etcd__auth_user_request__init), MessageShape(etcd__nothing__init),
+            .unary { [backend] call in
+                call.answering { () throws(RPCStatus) in
+                    let (name, principal) = (try AuthRequest.names(call.request).first, call.caller.principal)
+                    guard name != principal.name else { throw EtcdError.authenticationOff }
+                    backend.accessRules(for: call.caller) { result in
+                        call.answering { () throws(RPCStatus) in
+                            throw Self.answer(toLoginAs: name, by: principal, try result.get(), backend)
+                        }
+                    }
+                }
+            })
         offerReads(&calls)
         offerChanges(&calls)
+    }
+
+    /// After ``EtcdError/authenticationOff``, a client continues with the rights of its certificate. That is right only if
+    /// the user whom it has named has the same ones.
+    private static func answer(
+        toLoginAs name: String, by principal: Principal, _ rules: AccessRules, _ backend: any EtcdBackend
+    ) -> RPCStatus {
+        guard rules.applies(to: name) || rules.applies(to: principal.name) else { return EtcdError.authenticationOff }
+        backend.noteRefusal(of: principal, "\(principal.name) may not log in as another user")
+        return RPCStatus(
+            .invalidArgument,
+            "etcdserver: authentication failed, invalid user ID or password: the certificate names the user \(principal.name); leave out --user, or use a certificate of the other user"
+        )
     }
 
     /// A client may read its own user and roles, as in etcd.

@@ -19,10 +19,11 @@ extension CommandRun {
 
     private mutating func execute(_ command: StoreCommand, for caller: Caller) throws -> KeyValueOutput {
         switch caller {
-        case .unnamed where writer.head.isEnforced: return .refused(RefusalReason.noCaller.encoded)
+        case .unnamed where writer.head.needsCallers: return .refused(RefusalReason.noCaller.encoded)
         case .user(let name):
+            // Also without rules of its own, or a confined user could take its new lease.
+            if writer.head.needsCallers { user = name }
             guard let rights = writer.head.policy.rights(of: name) else { break }
-            user = name
             for lease in try rights.check(command) { try writer.leaseReader.check(lease, rights, writes: true) }
             if case .userBytes(let limit)? = writer.head.ledger?.lackOfBytes(rights) { reachedLimit = limit }
         case .unnamed, .member: break

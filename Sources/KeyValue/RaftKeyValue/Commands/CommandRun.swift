@@ -6,7 +6,7 @@ struct CommandRun {
     let writer: StateWriter
     let revision: UInt64
     let logID: LogID
-    /// The owner of the leases that the command grants; nil unless permissions are enforced.
+    /// The owner of the leases that the command grants; nil unless permissions apply to somebody.
     var user: String?
     /// The limit of bytes that the user has reached; nil if it has room.
     var reachedLimit: UInt64?
@@ -56,7 +56,7 @@ struct CommandRun {
 
     /// The same for a put, without copies of its key and value unless it may be refused.
     mutating func applyPut(_ key: Bytes, _ value: Bytes) throws -> KeyValueOutput {
-        guard !writer.head.isEnforced, knownRefusal == nil, !isFull,
+        guard !writer.head.needsCallers, knownRefusal == nil, !isFull,
             (1...KeyValueLimits.maximumKeyBytes).contains(key.count)
         else { return try apply(.put(key: Array(key), value: Array(value))) }
         return try countingHistory {
@@ -79,7 +79,7 @@ struct CommandRun {
     @inline(__always)
     private mutating func dispatch(_ command: StoreCommand) throws -> KeyValueOutput {
         if case .request(let caller, let inner) = command { return try apply(inner, for: caller) }
-        return writer.head.isEnforced ? .refused(RefusalReason.noCaller.encoded) : try execute(command)
+        return writer.head.needsCallers ? .refused(RefusalReason.noCaller.encoded) : try execute(command)
     }
 
     /// Applies a command that its caller may give.
@@ -107,11 +107,11 @@ struct CommandRun {
             let through = min(through, revision - 1)
             writer.head.compacted = max(writer.head.compacted, through)
             return .compacted(through: writer.head.compacted)
-        case .grant(let milliseconds):
+        case .grant(let milliseconds, let drawn):
             if let leaseRefusal { return .refused(leaseRefusal) }
             if isFull { return .refused(quotaRefusal) }
-            let id = try writer.leaseReader.free(revision)
-            try writer.grant(id, milliseconds: milliseconds, owner: user)
+            let id = try drawn.map(writer.leaseReader.free(drawn:)) ?? writer.leaseReader.free(revision)
+            try writer.grant(id, milliseconds: milliseconds, isChosen: drawn != nil, owner: user)
             changes.leases.append((id, false, logID))
             return .granted(lease: id)
         case .revoke(let lease):

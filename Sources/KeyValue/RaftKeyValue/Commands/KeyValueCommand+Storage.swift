@@ -111,7 +111,9 @@ extension StoreCommand {
             transaction.encode(into: &packed)
             write(.transaction, packed, as: 7)
         case .compact(let revision): write(.compact, number: revision, as: 8)
-        case .grant(let milliseconds): write(.grant, number: milliseconds, as: 9)
+        case .grant(let milliseconds, let id):
+            write(.grant, number: milliseconds, as: 9)
+            writer.put(10, id ?? 0)
         case .revoke(let lease): write(.revoke, number: lease, as: 10)
         case .setQuota(let quota):
             write(.setQuota, number: quota.member, as: 11)
@@ -208,7 +210,8 @@ extension StoreCommand {
             | (message.quota_member | message.quota_bytes | message.quota_history_bytes > 0 ? quota : 0)
         func isOnly(_ field: Int) -> Bool { hasNoExpectation && key.isEmpty && value.isEmpty && others & ~field == 0 }
         switch Kind(rawValue: UInt64(message.kind.rawValue)) {
-        case .grant? where isOnly(grant): self = .grant(milliseconds: message.lease_milliseconds)
+        case .grant? where isOnly(grant | revocation):
+            self = .grant(milliseconds: message.lease_milliseconds, id: message.lease == 0 ? nil : message.lease)
         case .revoke? where isOnly(revocation): self = .revoke(lease: message.lease)
         case .transaction? where isOnly(transaction):
             self = .transaction(try KeyValueTransaction(decoding: [UInt8](message.transaction)[...]))

@@ -15,7 +15,7 @@ public enum KeyValueCommand: Hashable, Sendable {
     /// future.
     case compact(through: UInt64)
     /// Creates a lease, whose id is the revision of this command. It expires after this time unless it is kept alive.
-    /// The time must be within ``KeyValueLimits/leaseMilliseconds``.
+    /// The time must be within ``KeyValueLimits/leaseMilliseconds``. The server adds a random id before it proposes this.
     case grant(milliseconds: UInt64)
     /// Ends a lease, and deletes its keys: at its owner's request, or because it has expired.
     case revoke(lease: UInt64)
@@ -28,7 +28,8 @@ public enum KeyValueCommand: Hashable, Sendable {
     ///   keys or replace more than 64 MiB.
     /// - 4: a quota that counts the index and limits bursts of history, limits and sessions of users, and role names
     ///   such as `team:shop`.
-    package static let newestVersion: UInt32 = 4
+    /// - 5: lease ids that a node has drawn, and rules that apply to single users.
+    package static let newestVersion: UInt32 = 5
     /// The version that every member can apply, so that a leader raises a cluster to it with its first entry.
     package static let lowestVersion: UInt32 = 4
     /// The first version with ``StoreCommand/request(_:_:)``, permissions and raised revisions.
@@ -41,6 +42,10 @@ public enum KeyValueCommand: Hashable, Sendable {
     package static let versionOfBudgets: UInt32 = 4
     /// The first version with limits of users, sessions with owners, and any name for a role.
     package static let versionOfTenants: UInt32 = 4
+    /// The first version whose grants of leases can carry a random id.
+    package static let versionOfRandomLeases: UInt32 = 5
+    /// The first version with ``RaftKeyValueModel/AccessRules/confinedUsers``.
+    package static let versionOfConfinement: UInt32 = 5
 
     /// The condition of a compare-and-swap.
     public enum Expectation: Hashable, Sendable {

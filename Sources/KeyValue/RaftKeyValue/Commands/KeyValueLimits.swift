@@ -78,7 +78,7 @@ public enum KeyValueLimits {
         case .put(let key, _), .delete(let key), .compareAndSwap(let key, _, _): refusal(key: key)
         case .transaction(let transaction): refusal(transaction)
         case .compact, .revoke, .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse: nil
-        case .grant(let milliseconds): refusal(leaseMilliseconds: milliseconds)
+        case .grant(let milliseconds, _): refusal(leaseMilliseconds: milliseconds)
         }
     }
 

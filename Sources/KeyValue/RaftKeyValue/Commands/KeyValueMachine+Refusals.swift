@@ -24,7 +24,7 @@ extension KeyValueMachine {
         case .put(let key, let value): steps = [.put(key, value)]
         case .compareAndSwap(let key, let expectation, let value):
             if try state.values.get(key, expectation.holds) ?? (expectation == .absent) { steps = [.put(key, value)] }
-        case .grant(let milliseconds): steps = [.grant(lease: 0, milliseconds: milliseconds)]
+        case .grant(let milliseconds, _): steps = [.grant(lease: 0, milliseconds: milliseconds)]
         case .transaction(let transaction):
             let nested = transaction.asNested
             // A lease is renewed even if the rest is refused.

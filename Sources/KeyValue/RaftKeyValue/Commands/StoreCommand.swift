@@ -11,7 +11,9 @@ package enum StoreCommand: Hashable, Sendable {
     /// In either ``RaftKeyValueModel/TransactionForm``.
     case transaction(KeyValueTransaction)
     case compact(through: UInt64)
-    case grant(milliseconds: UInt64)
+    /// `id` is the one that the proposing node has drawn; nil for the revision. Unlike a transaction that grants a lease,
+    /// the output names the id. So a session answers a repeated grant with the first id, whatever was drawn for the repeat.
+    case grant(milliseconds: UInt64, id: UInt64? = nil)
     case revoke(lease: UInt64)
     case setQuota(MemberQuota)
     /// Another command with its caller. The output is a ``CommandReply``.
@@ -25,6 +27,9 @@ package enum StoreCommand: Hashable, Sendable {
 
     /// The highest revision to continue with. Readers of JSON are exact up to twice as much.
     package static let maximumRevision = KeyValue.maximumRevision
+
+    /// The highest id that a node draws for a lease. Readers of JSON are exact up to here.
+    package static let maximumLeaseID: UInt64 = (1 << 53) - 1
 
     @inline(__always)
     package init(_ command: KeyValueCommand) {
@@ -44,13 +49,15 @@ package enum StoreCommand: Hashable, Sendable {
 
     fileprivate var requiredVersion: UInt32 {
         switch self {
-        case .put, .delete, .compareAndSwap, .compact, .grant, .revoke: 0
+        case .put, .delete, .compareAndSwap, .compact, .revoke: 0
+        case .grant(_, let id): id == nil ? 0 : KeyValueCommand.versionOfRandomLeases
         case .transaction(let transaction):
             transaction.isUnbounded ? KeyValueCommand.versionOfUnbounded : transaction.nested?.requiredVersion ?? 0
         case .setQuota(let quota):
             quota.historyBytes > 0 ? KeyValueCommand.versionOfBudgets : KeyValueCommand.versionOfQuotas
         case .request(_, let inner): max(inner.requiredVersion, KeyValueCommand.versionOfRequests)
         case .refuse: KeyValueCommand.versionOfTenants
+        case .changeAccess(let change) where change.isNewInVersion5: KeyValueCommand.versionOfConfinement
         case .changeAccess(let change) where change.isNewInVersion4: KeyValueCommand.versionOfTenants
         case .changeAccess, .raiseRevision: KeyValueCommand.versionOfRequests
         case .checkpointLeases: LeaseCheckpoint.version
@@ -79,9 +86,9 @@ extension KeyValueCommand {
             self = .compareAndSwap(key: key, expectation: expectation, value: value)
         case .transaction(let transaction): self = .transaction(transaction)
         case .compact(let revision): self = .compact(through: revision)
-        case .grant(let milliseconds): self = .grant(milliseconds: milliseconds)
+        case .grant(let milliseconds, nil): self = .grant(milliseconds: milliseconds)
         case .revoke(let lease): self = .revoke(lease: lease)
-        case .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse:
+        case .grant, .setQuota, .request, .changeAccess, .raiseRevision, .checkpointLeases, .refuse:
             var carrier = KeyValueTransaction()
             carrier.enclosure = Enclosure(command, version: command.requiredVersion)
             self = .transaction(carrier)

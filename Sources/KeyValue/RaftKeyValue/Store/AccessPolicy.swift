@@ -15,9 +15,9 @@ package final class AccessPolicy: Sendable {
         checksum = bytes.withUnsafeBytes { $0.checksum() }
     }
 
-    /// Nil if the rules are not enforced, so that everything is allowed.
+    /// Nil if the rules do not apply to the user, so that everything is allowed.
     package func rights(of user: String) -> KeyRights? {
-        guard rules.isEnforced else { return nil }
+        guard rules.applies(to: user) else { return nil }
         guard rules.users[user] != nil else { return rules.rights(of: user) }
         if let rights = known.withLock({ $0[user] }) { return rights }
         let rights = rules.rights(of: user)

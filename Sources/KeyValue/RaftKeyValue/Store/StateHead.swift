@@ -27,8 +27,9 @@ final class StateHead {
     /// The revision at which a client last compacted the history in a ``StoreCommand/request(_:_:)``; 0 if none has.
     var clientCompaction: UInt64 = 0
     /// The rules are stored only when they change, under ``rulesKey``.
-    var policy = AccessPolicy() { didSet { isEnforced = policy.rules.isEnforced } }
-    private(set) var isEnforced = false
+    var policy = AccessPolicy() { didSet { needsCallers = policy.rules.appliesToAnybody } }
+    /// Whether a command must name its caller, because the rules apply to somebody.
+    private(set) var needsCallers = false
     /// Nil without users. It is not stored, and ``load(_:)`` leaves it as it is.
     @exclusivity(unchecked) var ledger: UserLedger?
 

@@ -15,8 +15,8 @@ extension StateWriter {
     /// Creates a lease.
     ///
     /// - Parameters:
-    ///   - isChosen: whether a client has chosen the id, so that it is not a revision.
-    ///   - owner: the user who has asked for it; nil unless permissions are enforced.
+    ///   - isChosen: whether a client or a node has chosen the id, so that it is not a revision.
+    ///   - owner: the user who has asked for it; nil unless permissions apply to somebody.
     func grant(_ id: UInt64, milliseconds: UInt64, isChosen: Bool = false, owner: String? = nil) throws {
         try putLease(id, milliseconds: milliseconds, idle: 0, isChosen: isChosen, owner: owner)
         head.sum += StateSum(lease: id)
@@ -103,9 +103,9 @@ struct LeaseReader {
     struct Lease {
         let id: UInt64
         let milliseconds: UInt64
-        /// Whether a client has chosen the id.
+        /// Whether a client or a node has chosen the id.
         let isChosen: Bool
-        /// The user who has asked for it; nil if permissions were not enforced then.
+        /// The user who has asked for it; nil if permissions applied to nobody then.
         let owner: String?
         /// See ``LeaseCheckpoint``.
         let idleMilliseconds: UInt64
@@ -190,6 +190,13 @@ struct LeaseReader {
     func free(_ id: UInt64) throws -> UInt64 {
         var id = id
         while try time(id) != nil { id = max(1, StateSum.mixed(id) & UInt64(Int64.max)) }
+        return id
+    }
+
+    /// The same for an id that a node has drawn. The result is at most ``StoreCommand/maximumLeaseID`` if `id` is.
+    func free(drawn id: UInt64) throws -> UInt64 {
+        var id = id
+        while try time(id) != nil { id = id % StoreCommand.maximumLeaseID + 1 }
         return id
     }
 

@@ -17,6 +17,10 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
     case addRoleWithAnyName(String)
     /// Sets some limits of a user; 0 removes one.
     case setLimits(user: String, UserAmounts)
+    /// As ``setPrefix(user:_:_:)``, and the user's rules apply from now on, unless the rules are disabled.
+    case confine(user: String, [UInt8], KeyAccess)
+    /// As `enforce(false)`, and sets ``AccessRules/isDisabled``. That change must not set it, because it is in older logs.
+    case disable
 
     /// The oldest change that adds this role.
     package static func adding(role: String) -> AccessChange {
@@ -29,6 +33,25 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
         default: false
         }
     }
+
+    package var isNewInVersion5: Bool {
+        switch self {
+        case .confine, .disable: true
+        default: false
+        }
+    }
+
+    /// The same change for members that cannot confine single users. There, a rule waits until the rules are enforced.
+    package var inVersion4: AccessChange {
+        switch self {
+        case .confine(let user, let prefix, let access): .setPrefix(user: user, prefix, access)
+        case .disable: .enforce(false)
+        default: self
+        }
+    }
+
+    /// The same change for members that can. A plain rule stays one, because its author expects it to wait.
+    package var inVersion5: AccessChange { self == .enforce(false) ? .disable : self }
 
     /// Why a change is not made. The texts are the outputs of commands, so they must never change.
     package enum Refusal: String, Error, Sendable {
@@ -47,7 +70,8 @@ package enum AccessChange: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .enforce(let isEnforced): isEnforced ? "enable permissions" : "disable permissions"
-        case .setPrefix(let user, let prefix, let access):
+        case .disable: "disable permissions"
+        case .setPrefix(let user, let prefix, let access), .confine(let user, let prefix, let access):
             "grant user \(user) \(access.name) on \(KeyRange(prefix: prefix).shown)"
         case .removePrefix(let user, let prefix): "revoke the rule of user \(user) on \(KeyRange(prefix: prefix).shown)"
         case .addUser(let user): "add user \(user)"
@@ -86,13 +110,23 @@ extension AccessRules {
         var rules = self
         try rules.apply(change)
         rules.version += 1
-        guard rules.encoded().count <= Self.maximumBytes else { throw .tooLarge }
+        // The mark of `disable` takes a few bytes, and must never be what keeps the rules in force.
+        guard change == .disable || rules.encoded().count <= Self.maximumBytes else { throw .tooLarge }
         return rules
     }
 
     private mutating func apply(_ change: AccessChange) throws(AccessChange.Refusal) {
         switch change {
-        case .enforce(let isEnforced): self.isEnforced = isEnforced
+        case .enforce(let isEnforced):
+            self.isEnforced = isEnforced
+            confinedUsers = []
+            if isEnforced { isDisabled = false }
+        case .disable:
+            try apply(.enforce(false))
+            isDisabled = true
+        case .confine(let user, let prefix, let access):
+            try apply(.setPrefix(user: user, prefix, access))
+            if !isEnforced, !isDisabled { confinedUsers.insert(user) }
         case .setPrefix(let user, let prefix, let access):
             try Self.check(name: user)
             users[user, default: User()].prefixes[prefix] = access

@@ -3,18 +3,20 @@ package import Raft
 // The encoding of the rules and their changes in the log, in snapshots, and between client and server. Numbers, bytes and
 // ranges are as in KeyValueTransaction+Coding.swift; names are bytes.
 //
-//   rules       u8 form (1; 2 if a user has limits) · u8 is enforced · u64 version · u32 count, users · u32 count, roles;
-//               both sorted by name
-//   user        name · u32 count, each: bytes prefix · u8 access · u32 count, names of roles · in form 2, its limits
+//   rules       u8 form (1; 2 if a user has limits; 2 more with a scope) · u8 is enforced · u64 version · u32 count, users ·
+//               u32 count, roles; both sorted by name · in forms 3 and 4, the scope
+//   scope       u8 is disabled · u32 count, sorted names of the confined users; left out if there is neither
+//   user        name · u32 count, each: bytes prefix · u8 access · u32 count, names of roles · in forms 2 and 4, its limits
 //   limits      as in UserResource.swift
 //   role        name · u32 count, permissions
 //   permission  range · u8 access (0 none, 1 read, 2 write only, 3 read and write)
-//   change      u8 kind, 1 to 13 in the order of the cases of `AccessChange` · its values
+//   change      u8 kind, 1 to 15 in the order of the cases of `AccessChange` · its values
 
 extension AccessRules {
     package func encoded() -> [UInt8] {
         let hasLimits = hasLimits
-        var bytes: [UInt8] = [hasLimits ? 2 : 1, isEnforced ? 1 : 0]
+        let form: UInt8 = (hasLimits ? 2 : 1) + (hasScope ? 2 : 0)
+        var bytes: [UInt8] = [form, isEnforced ? 1 : 0]
         bytes.put(version)
         bytes.put(UInt32(users.count))
         for (name, user) in users.sorted(by: { $0.key < $1.key }) {
@@ -34,15 +36,31 @@ extension AccessRules {
             bytes.put(UInt32(permissions.count))
             for permission in permissions { bytes.put(permission) }
         }
+        if hasScope {
+            bytes.append(isDisabled ? 1 : 0)
+            bytes.put(UInt32(confinedUsers.count))
+            for name in confinedUsers.sorted() { bytes.put(name: name) }
+        }
         return bytes
+    }
+
+    package var hasScope: Bool { isDisabled || !confinedUsers.isEmpty }
+
+    /// The same rules in a form that 0.8.0 can read.
+    package var withoutScope: AccessRules {
+        var rules = self
+        rules.isDisabled = false
+        rules.confinedUsers = []
+        return rules
     }
 
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not rules that this version knows.
     package init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         self.init()
         var rest = ByteReader(bytes, of: "permissions")
-        let hasLimits = bytes.first == 2
-        try rest.takeForm(hasLimits ? 2 : 1, of: "permissions")
+        let form = min(max(bytes.first ?? 1, 1), 4)
+        try rest.takeForm(form, of: "permissions")
+        let hasLimits = form == 2 || form == 4
         isEnforced = try rest.takeFlag()
         version = try rest.take(UInt64.self)
         for _ in 0..<(try rest.take(UInt32.self)) {
@@ -61,6 +79,10 @@ extension AccessRules {
             var permissions: [Permission] = []
             for _ in 0..<(try rest.take(UInt32.self)) { permissions.append(try rest.takePermission()) }
             roles[name] = permissions
+        }
+        if form > 2 {
+            isDisabled = try rest.takeFlag()
+            for _ in 0..<(try rest.take(UInt32.self)) { confinedUsers.insert(try rest.takeName()) }
         }
         try rest.end()
     }
@@ -98,6 +120,11 @@ extension AccessChange {
         case .setLimits(let user, let limits):
             put(13, user)
             bytes.put(amounts: limits)
+        case .confine(let user, let prefix, let access):
+            put(14, user)
+            bytes.put(counted: prefix)
+            bytes.append(access.rawValue)
+        case .disable: put(15)
         }
         return bytes
     }
@@ -119,6 +146,8 @@ extension AccessChange {
         case 11: self = .revokePermission(role: try rest.takeName(), try KeyRange(&rest))
         case 12: self = .addRoleWithAnyName(try rest.takeName())
         case 13: self = .setLimits(user: try rest.takeName(), try rest.takeAmounts())
+        case 14: self = .confine(user: try rest.takeName(), try rest.takeCounted(), try rest.takeAccess())
+        case 15: self = .disable
         case let kind: throw RaftError(.corrupt, "a change of permissions has the unknown kind \(kind)")
         }
         try rest.end()

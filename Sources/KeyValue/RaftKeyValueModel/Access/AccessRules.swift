@@ -41,8 +41,15 @@ package struct AccessRules: Hashable, Sendable {
     /// The maximum size of the encoded rules.
     package static let maximumBytes = 1 << 20
 
-    /// Whether the rules apply. Otherwise every client may do what the role in its certificate allows.
+    /// Whether the rules apply to every client, so that one without rules can do nothing.
     package var isEnforced = false
+    /// The users to whom the rules apply although they are not enforced. A deleted user stays here, because taking rights
+    /// away must never open all keys.
+    ///
+    /// Invariant: empty if ``isEnforced`` or ``isDisabled``.
+    package var confinedUsers: Set<String> = []
+    /// Whether an operator has turned the rules off, so that not even a new one applies until they are enforced.
+    package var isDisabled = false
     /// The number of changes so far.
     package var version: UInt64 = 0
     package var users: [String: User] = [:]
@@ -52,7 +59,12 @@ package struct AccessRules: Hashable, Sendable {
 
     package var hasLimits: Bool { users.values.contains { !$0.limits.isEmpty } }
 
-    /// What a user may do while the rules are enforced.
+    /// Whether the rules decide what a client may do. Otherwise it may do all that the role in its certificate allows.
+    package func applies(to user: String) -> Bool { isEnforced || confinedUsers.contains(user) }
+
+    package var appliesToAnybody: Bool { isEnforced || !confinedUsers.isEmpty }
+
+    /// What a user may do while the rules apply to it.
     package func rights(of name: String) -> KeyRights {
         var rights = KeyRights(user: name)
         guard let user = users[name] else { return rights }

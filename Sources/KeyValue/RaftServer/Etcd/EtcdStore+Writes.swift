@@ -200,11 +200,10 @@ extension EtcdStore {
 
     /// A request tells the revisions. The output of a put has its own.
     private func command<Value>(for write: Write<Value>) -> KeyValueCommand {
-        if write.namesCaller || front.published.isEnforced {
-            return write.command.by(.user(write.caller.principal.name))
-        }
-        if case .put = write.command { return write.command }
-        return write.command.by(.unnamed)
+        let command = front.leaseIDs.addingID(to: write.command)
+        if write.namesCaller || front.published.needsCallers { return command.by(.user(write.caller.principal.name)) }
+        if case .put = command { return command }
+        return command.by(.unnamed)
     }
 
     private func finish<Value>(_ write: Write<Value>, _ whole: StoreOutput, in reply: CommandReply? = nil) {

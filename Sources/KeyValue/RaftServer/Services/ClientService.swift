@@ -24,12 +24,13 @@ final class ClientService: Sendable {
     let largeWrites: LargeWrites
     let newest: NewestRevision
     let screen: WriteScreen
+    let leaseIDs: LeaseIDSource
 
     init(
         node: RaftNode<KeyValueMachine>, published: PublishedState, audit: AuditLog?, maximumValueBytes: Int,
         maximumTransactionCount: Int, watches: WatchHub, leases: LeaseExpirer, forwardToLeader: ForwardToLeader?,
         largeWork: LargeWork, reads: ClientReads, largeWrites: LargeWrites,
-        newest: NewestRevision, screen: WriteScreen
+        newest: NewestRevision, screen: WriteScreen, leaseIDs: LeaseIDSource
     ) {
         self.node = node
         self.published = published
@@ -44,6 +45,7 @@ final class ClientService: Sendable {
         self.largeWrites = largeWrites
         self.newest = newest
         self.screen = screen
+        self.leaseIDs = leaseIDs
     }
 
     var table: ServiceTable {
@@ -226,7 +228,8 @@ final class ClientService: Sendable {
         _ encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
     ) {
         let call = context.call
-        let command = isNamed ? bare.by(.user(call.principal.name)) : bare
+        let complete = leaseIDs.addingID(to: bare)
+        let command = isNamed ? complete.by(.user(call.principal.name)) : complete
         let settle = { @Sendable (result: Result<KeyValueOutput, RaftError>) in
             self.settle(result, of: bare, context, isNamed: isNamed, encode)
         }
@@ -464,7 +467,7 @@ final class ClientService: Sendable {
                     // Another attempt may be applied or on its way, so only the session can answer.
                     command = KeyValueCommand(.refuse(reason.encoded))
                 }
-                self.submit(command, context.after(waited), isNamed: namesCaller || self.published.isEnforced, encode)
+                self.submit(command, context.after(waited), isNamed: namesCaller || self.published.needsCallers, encode)
             }
         }
         guard let session = context.session?.session else { return checkCommand(nil, .zero) }

@@ -63,12 +63,14 @@ package final class KeyValueFrontend: Sendable {
     ///   - watchLoop: sends the messages of watches; nil for the thread that applies commands.
     ///   - largeWork: parses large requests.
     ///   - longReads: runs the reads that visit many keys.
+    ///   - seed: that of the ids of leases. It must differ in each run of each node.
     ///   - now: returns the time since a fixed point. Leases are measured with it.
     package init(
         node: RaftNode<KeyValueMachine>, _ published: PublishedState, _ limits: Limits, audit: AuditLog? = nil,
         forwardToLeader: ForwardToLeader? = nil,
         spans: SpanRecorder? = nil, watchLoop: (any EventLoop)? = nil,
         largeWork: LargeWork = LargeWork(), longReads: LargeWork = LargeWork(),
+        seed: UInt64 = .random(in: .min ... .max),
         now: @escaping @Sendable () -> Duration
     ) {
         self.spans = spans
@@ -91,7 +93,8 @@ package final class KeyValueFrontend: Sendable {
             maximumTransactionCount: limits.maximumTransactionCount, watches: watches, leases: leases,
             forwardToLeader: forwardToLeader, largeWork: largeWork,
             reads: ClientReads(node: node, newest, audit, on: longReads, now: now), largeWrites: largeWrites,
-            newest: newest, screen: WriteScreen(node: node, published: published, now: now))
+            newest: newest, screen: WriteScreen(node: node, published: published, now: now),
+            leaseIDs: LeaseIDSource(node: node, seed: seed))
         published.observe { [waits, weak watches] hasNewRules in
             if hasNewRules { watches?.checkPermissions() }
             waits.release()
@@ -105,6 +108,7 @@ package final class KeyValueFrontend: Sendable {
     var reads: ClientReads { service.reads }
     var largeWrites: LargeWrites { service.largeWrites }
     var screen: WriteScreen { service.screen }
+    var leaseIDs: LeaseIDSource { service.leaseIDs }
 
     /// Nil while the node does not serve: its rules may be old.
     var accessReport: AccessReport? {

@@ -4,12 +4,16 @@ internal import RaftKeyValueModel
 internal import RaftTransport
 
 extension RaftNode<KeyValueMachine> {
+    /// False only if the cluster is known to use an older version of the commands. While a node does not know, the newer
+    /// command fails and its client repeats the call. So a cluster that has just begun never gets the older one.
+    func mayPropose(version: UInt32) -> Bool { refusal(ofVersion: version)?.code != .unsupportedByMembers }
+
     /// Proposes a command of the node itself, to which permissions do not apply.
     func proposeOwn(
         _ command: KeyValueCommand, _ published: PublishedState, options: ProposalOptions = ProposalOptions(),
         completion: @escaping @Sendable (Result<Void, RaftError>) -> Void = { _ in }
     ) {
-        propose(published.isEnforced ? command.by(.member) : command, options: options) { [self] result in
+        propose(published.needsCallers ? command.by(.member) : command, options: options) { [self] result in
             guard case .success(let output) = result, StoreOutput(output).lacksCaller else {
                 return completion(result.map { _ in })
             }
@@ -25,7 +29,9 @@ extension RaftNode<KeyValueMachine> {
         completion: @escaping @Sendable (Result<UInt64, RaftError>) -> Void
     ) {
         audit.begin(.permissions, by: principal, "\(change)") { [self] audited in
-            propose(KeyValueCommand(.changeAccess(change)).by(.member), options: options) { result in
+            let logged =
+                mayPropose(version: KeyValueCommand.versionOfConfinement) ? change.inVersion5 : change.inVersion4
+            propose(KeyValueCommand(.changeAccess(logged)).by(.member), options: options) { result in
                 let result = result.flatMap { output -> Result<UInt64, RaftError> in
                     guard let reason = StoreOutput(output).refusal else { return .success(output.reply?.entry ?? 0) }
                     return .failure(RaftError(.invalidConfiguration, reason.encoded, cause: reason))

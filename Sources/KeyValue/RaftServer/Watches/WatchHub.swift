@@ -98,7 +98,7 @@ final class WatchHub: Sendable {
     }
 
     private func accept(_ stream: RPCStream, _ observer: (any EtcdWatchObserver)?) -> Watcher {
-        let rights = published.isEnforced ? published.policy.rights(of: stream.principal.name) : nil
+        let rights = published.needsCallers ? published.policy.rights(of: stream.principal.name) : nil
         node.commitWaiters.beginWait()
         let (watcher, refusal) = state.withLock { state -> (Watcher, RPCStatus?) in
             let watcher = Watcher(stream, self, number: state.nextNumber(), observer: observer)

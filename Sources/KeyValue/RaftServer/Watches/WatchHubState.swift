@@ -37,7 +37,7 @@ struct WatchHubState {
 
     /// Why there is no room for another watch; nil if there is.
     ///
-    /// - Parameter rights: those of its user; nil unless permissions are enforced.
+    /// - Parameter rights: those of its user; nil unless permissions apply to it.
     func refusal(of rights: KeyRights?, maximumCount: Int) -> RPCStatus? {
         if let rights, let count = userCounts[rights.user] {
             if rights.readable.ranges.isEmpty, count >= Self.maximumUncheckedCount {

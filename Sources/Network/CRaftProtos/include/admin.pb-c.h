@@ -967,10 +967,14 @@ struct  Raft__Admin__V1__ReadAccessResponse
    * Replaces `rules` if it is set. Only 0.8.0 sets it, and leaves the limits of users out of `rules`.
    */
   ProtobufCBinaryData rules_with_limits;
+  /*
+   * Replaces `rules` if it is set. `rules` lacks the scope, which 0.8.0 cannot read.
+   */
+  ProtobufCBinaryData rules_with_scope;
 };
 #define RAFT__ADMIN__V1__READ_ACCESS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__read_access_response__descriptor) \
-    , {0,NULL}, {0,NULL} }
+    , {0,NULL}, {0,NULL}, {0,NULL} }
 
 
 struct  Raft__Admin__V1__ChangeAccessRequest
@@ -980,10 +984,14 @@ struct  Raft__Admin__V1__ChangeAccessRequest
    * Encoded as described in AccessRules+Coding.swift.
    */
   ProtobufCBinaryData change;
+  /*
+   * Replaces `change` if it is set: a kind that 0.8.0 does not know. `change` is the closest kind that it knows.
+   */
+  ProtobufCBinaryData newer_change;
 };
 #define RAFT__ADMIN__V1__CHANGE_ACCESS_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__change_access_request__descriptor) \
-    , {0,NULL} }
+    , {0,NULL}, {0,NULL} }
 
 
 /*

@@ -30,8 +30,8 @@ extension CallRouter {
                     decode: decode)
             } catch {
                 // `.sessionExpired` is thrown only for a first attempt, which certainly had no effect. After any other
-                // attempt the error is an unknown outcome.
-                guard error.code == .sessionExpired else { throw error }
+                // attempt the error is an unknown outcome. The session has stored `.noCaller`, so only a new request can pass.
+                guard error.code == .sessionExpired || error.reason == .noCaller else { throw error }
             }
         }
     }

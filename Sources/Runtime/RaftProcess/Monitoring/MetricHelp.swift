@@ -30,7 +30,8 @@ enum MetricHelp {
         // See `docs/reference/storage.md`.
         "raft_quota_bytes": "The size at which puts and new leases are refused.",
         // It is `NaN` while the node does not serve, and absent on a witness.
-        "raft_permissions_enabled": "1 while permissions apply, 0 while every client may use every key.",
+        "raft_permissions_enabled":
+            "1 while permissions are enabled, 0 while a client without rules may use every key.",
         // Labels: user. See `docs/server/permissions.md`.
         "raft_user_bytes": "The size of the keys that a user may write, and of its leases.",
         // Labels: user.

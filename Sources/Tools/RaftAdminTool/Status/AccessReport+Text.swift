@@ -15,7 +15,7 @@ extension ClusterStatus {
 
 extension AccessReport {
     var notes: [String] {
-        let limited = isEnforced ? users.filter { !$0.exhausted.isEmpty } : []
+        let limited = users.filter { (isEnforced || $0.isConfined) && !$0.exhausted.isEmpty }
         let lines = limited.prefix(10).map { user in
             "user \(user.name) is at its limit: "
                 + user.exhausted.map { user.text(of: $0) + ($0 == .bytes ? "" : " \($0.name)") }.joined(separator: ", ")
@@ -26,7 +26,10 @@ extension AccessReport {
     }
 
     package var stateFields: [JSON.Field] {
-        [.init("enabled", .bool(isEnforced)), .init("userCount", .number(UInt64(userCount)))]
+        [
+            .init("enabled", .bool(isEnforced)), .init("userCount", .number(UInt64(userCount))),
+            .init("confinedCount", .number(UInt64(confinedCount))),
+        ]
     }
 
     package var json: JSON {

@@ -8,8 +8,9 @@ struct Auth: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Manage permissions: which clients may read and write which keys.",
         discussion: """
-            A user is the NAME in a client's identity, raft://CLUSTER/ROLE/NAME. The rules apply once they are enabled: from \
-            then on a client may do only what they allow. These commands need the context's admin certificate.
+            A user is the NAME in a client's identity, raft://CLUSTER/ROLE/NAME. From its first grant on, a user may do \
+            only what its rules allow. Other clients may use every key until you enable permissions. These \
+            commands need the context's admin certificate.
 
               raft auth grant shop /shop/ write
               raft auth grant shop /shop/prices/ read
@@ -53,7 +54,8 @@ struct AuthGrant: AsyncParsableCommand, TakesBytes {
         abstract: "Set what a user may do with the keys that have a prefix.",
         discussion: """
             Of a user's prefixes, the longest that a key has decides. So `none` and `read` can make exceptions within a prefix \
-            that the user may write. Open watches that are no longer allowed end.
+            that the user may write. From now on the user may do only what its rules allow, and its other watches end. \
+            After `raft auth disable`, all rules wait for `raft auth enable`.
 
             \(Failure.exitCodeHelp)
             """)
@@ -66,13 +68,13 @@ struct AuthGrant: AsyncParsableCommand, TakesBytes {
 
     func run() async throws {
         let access: KeyAccess = access == .write ? .readWrite : access == .read ? .read : .denied
-        let rules = try await options.make(.setPrefix(user: user, ByteText.bytes(ofArgument: prefix), access))
+        let rules = try await options.make(.confine(user: user, ByteText.bytes(ofArgument: prefix), access))
         if let star = prefix.firstIndex(of: "*") {
             Console.error(
                 "warning: * is an ordinary character, so this rule covers only keys that contain it. For all keys that begin with \"\(prefix[..<star])\", grant that prefix, and revoke this one"
             )
         }
-        if !rules.isEnforced {
+        if !rules.applies(to: user) {
             Console.error("the rules do not apply yet; run `raft auth enable` when they are complete")
         }
     }
@@ -97,8 +99,12 @@ struct AuthRevoke: AsyncParsableCommand, TakesBytes {
 
 struct AuthRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a user with all its rules and roles.", discussion: Failure.exitCodeHelp
-    )
+        commandName: "remove", abstract: "Remove a user with all its rules and roles.",
+        discussion: """
+            If its rules applied, the user can do nothing from now on.
+
+            \(Failure.exitCodeHelp)
+            """)
 
     @Argument(help: "The name in the client's identity.") var user: String
     @OptionGroup var options: ClientOptions
@@ -108,7 +114,7 @@ struct AuthRemove: AsyncParsableCommand {
 
 struct AuthEnable: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "enable", abstract: "Enforce the rules. Clients without any can do nothing from then on.",
+        commandName: "enable", abstract: "Enforce all rules. Clients without any can do nothing from then on.",
         discussion: Failure.exitCodeHelp)
 
     @OptionGroup var options: ClientOptions

@@ -5,7 +5,7 @@ struct AuthLimit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "limit", abstract: "Limit what one user may take of the cluster.",
         discussion: """
-            Limits apply while permissions are enabled. Those that you do not name stay; `none` removes one. A limit below \
+            Limits apply while the user's rules do. Those that you do not name stay; `none` removes one. A limit below \
             the current use deletes no keys and ends no leases or watches. `raft auth usage` shows use and limits.
 
             \(Failure.exitCodeHelp)
@@ -51,7 +51,7 @@ struct AuthLimit: AsyncParsableCommand {
     func validate() throws { _ = try limits() }
 
     func run() async throws {
-        guard try await !options.make(.setLimits(user: user, limits())).isEnforced else { return }
+        guard try await !options.make(.setLimits(user: user, limits())).applies(to: user) else { return }
         Console.error("limits do not apply yet; run `raft auth enable` when the rules are complete")
     }
 }

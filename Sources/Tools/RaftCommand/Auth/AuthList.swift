@@ -34,9 +34,14 @@ struct AuthList: AsyncParsableCommand {
         for role in Set(rules.roles.keys).subtracting(rules.users.values.flatMap(\.roles)).sorted() {
             add("-", role: role)
         }
-        let state =
-            rules.isEnforced ? "permissions are enabled" : "permissions are disabled: every client may use every key"
-        return state + "\n" + (rows.count > 1 ? Table(rows: rows).text(color: false) : "")
+        return state(rules) + "\n" + (rows.count > 1 ? Table(rows: rows).text(color: false) : "")
+    }
+
+    private static func state(_ rules: AccessRules) -> String {
+        if rules.isEnforced { return "permissions are enabled" }
+        if rules.confinedUsers.isEmpty { return "permissions are disabled: every client may use every key" }
+        let names = rules.confinedUsers.sorted().joined(separator: ", ")
+        return "permissions are in force for \(names): every other client may use every key"
     }
 
     static func json(_ rules: AccessRules) -> JSON {
@@ -61,6 +66,7 @@ struct AuthList: AsyncParsableCommand {
         }
         return .object([
             .init("enabled", .bool(rules.isEnforced)), .init("users", .array(users)), .init("roles", .array(roles)),
+            .init("confined", .array(rules.confinedUsers.sorted().map { .string($0) })),
         ])
     }
 }

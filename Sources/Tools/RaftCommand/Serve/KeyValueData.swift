@@ -65,7 +65,8 @@ enum KeyValueData: ServerData {
             "put \(ByteText.shown(key)) \(ByteText.shown(value)) \(text(expectation))"
         case .transaction(let transaction): TransactionText.shown(transaction).joined(separator: "; ")
         case .compact(let revision): "compact through \(revision)"
-        case .grant(let milliseconds): "grant a lease of \(milliseconds) ms"
+        case .grant(let milliseconds, nil): "grant a lease of \(milliseconds) ms"
+        case .grant(let milliseconds, let id?): "grant lease \(id) of \(milliseconds) ms"
         case .revoke(let lease): "end lease \(lease)"
         }
     }
@@ -110,8 +111,9 @@ enum KeyValueData: ServerData {
             ]
         case .compact(let revision):
             [.init("operation", .string("compact")), .init("through", .number(revision))]
-        case .grant(let milliseconds):
+        case .grant(let milliseconds, let id):
             [.init("operation", .string("grant")), .init("milliseconds", .number(milliseconds))]
+                + (id.map { [JSON.Field("lease", .number($0))] } ?? [])
         case .revoke(let lease): [.init("operation", .string("revoke")), .init("lease", .number(lease))]
         }
     }

@@ -17,7 +17,7 @@ struct LeaseTests {
         .transaction(KeyValueTransaction(then: [.put(key: [key], value: [1], lease: lease)]))
     }
 
-    @Test("A lease's id is the revision that granted it, and its keys refer to it")
+    @Test("Without a drawn id, a lease's id is the revision that granted it; its keys refer to it")
     func granted() throws {
         #expect(try machine.run(from: 5, [.grant(milliseconds: 30_000)]) == [.granted(lease: 5)])
         try machine.run(from: 6, [put(1, lease: 5)])
@@ -115,5 +115,14 @@ struct LeaseTests {
         try other.restore(&contents, through: last)
         #expect(try other.leases() == leases && other.dump() == keys)
         #expect(try other.run(from: 5, [.revoke(lease: 2)]) == [.revoked(wasThere: true, keyCount: 1)])
+    }
+
+    @Test("A drawn id that is taken gives way to a free one, which JSON keeps too")
+    func drawn() throws {
+        let machine = try KeyValueMachine(in: directory)
+        let highest = StoreCommand.maximumLeaseID
+        let grant = KeyValueCommand(StoreCommand.grant(milliseconds: 5000, id: highest))
+        let expected: [KeyValueOutput] = [.granted(lease: highest), .granted(lease: 1), .granted(lease: 2)]
+        #expect(try machine.run(from: 10, [grant, grant, grant]) == expected)
     }
 }

@@ -87,6 +87,35 @@ struct PermissionTests {
         #expect(machine.stateDigest != digest)
     }
 
+    @Test("A confined user stays so in a snapshot, and without its rules; other users keep their keys and leases")
+    func confined() throws {
+        let machine = try KeyValueMachine(in: directory)
+        let outside = KeyValueCommand.put(key: [2], value: [])
+        let outputs = try machine.run(from: 1, [change(.confine(user: "a", [1], .readWrite)), outside])
+        #expect(outputs[1] == .refused(RefusalReason.noCaller.encoded))
+        #expect(try isAllowed(.grant(milliseconds: 5000), by: "b", in: machine))
+        let copy = try KeyValueMachine(in: directory, "copy")
+        try copy.restore(from: machine, through: 3)
+        #expect(copy.stateDigest == machine.stateDigest)
+        #expect(try isAllowed(outside, by: "b", in: copy))
+        #expect(try !isAllowed(.revoke(lease: 3), by: "a", in: copy))
+        for removal in [AccessChange.removePrefix(user: "a", [1]), .deleteUser("a")] {
+            try copy.run(from: copy.current + 1, [change(removal)])
+            #expect(try !isAllowed(outside, by: "a", in: copy))
+        }
+    }
+
+    @Test("The changes in older logs confine nobody, and leave rules that 0.8.0 can read")
+    func olderLogs() throws {
+        let machine = try KeyValueMachine(in: directory)
+        let changes: [AccessChange] = [.setPrefix(user: "a", [1], .readWrite), .enforce(true), .enforce(false)]
+        for older in changes {
+            try machine.run(from: machine.current + 1, [change(older)])
+            #expect(machine.published.policy.rules.encoded().first == 1)
+        }
+        #expect(try isAllowed(.put(key: [2], value: []), by: "a", in: machine))
+    }
+
     @Test("Commands of the server and their replies keep their encoding, and need version 3")
     func coding() throws {
         let changes: [AccessChange] = [

@@ -26,10 +26,12 @@ struct EtcdLab {
     /// - Parameters:
     ///   - voters: with more than one, the node may have no leader yet.
     ///   - others: the preference of all but member 1.
+    ///   - version: that of the commands.
     init(
         id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork(),
         longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next()),
-        maximumValueBytes: Int = 100, others: LeadershipPreference = .never
+        maximumValueBytes: Int = 100, others: LeadershipPreference = .never,
+        version: UInt32 = KeyValueCommand.newestVersion
     ) async throws {
         directory = try TemporaryDirectory()
         let loops = NodeLoops.threads()
@@ -39,7 +41,7 @@ struct EtcdLab {
         machine.observer = { relay.notify($0) }
         let published = machine.published
         var configuration = Configuration(id: id)
-        configuration.applicationVersion = KeyValueCommand.newestVersion
+        configuration.applicationVersion = version
         node = try RaftNode(
             configuration: configuration, machine: machine, store: MemoryLogStore(),
             transport: network.transport(for: id, on: loops.loop), loops: loops,
@@ -65,7 +67,7 @@ struct EtcdLab {
         guard voters == [id] else { return }
         _ = try await node.untilLeader(within: .seconds(60))
         // Only then does the cluster accept every command.
-        while node.status.applicationVersion < KeyValueCommand.newestVersion {
+        while node.status.applicationVersion < version {
             try await Task.sleep(for: .milliseconds(1))
         }
     }

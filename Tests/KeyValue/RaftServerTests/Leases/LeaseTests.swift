@@ -20,7 +20,7 @@ struct LeaseTests {
             _ = try await client.put([3], [9])
             var changes: [KeyChange] = []
             // The lease may have ended already.
-            for try await case .change(let change) in client.watch(from: lease) where change.entry == nil {
+            for try await case .change(let change) in client.watch(from: 1) where change.entry == nil {
                 changes.append(change)
                 if changes.count == 2 { break }
             }
