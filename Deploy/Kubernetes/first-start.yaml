@@ -1,5 +1,4 @@
-# Only for the first start of a new cluster. Delete it when all members are ready: a member that lost its volume must not
-# be bootstrapped again, because it has forgotten what it acknowledged.
+# For the first start of a new cluster. Delete it when all members are ready.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -130,7 +130,7 @@ spec:
             - name: RAFT_HEALTH
               value: /run/raft/health
             # Only while a cluster is created or gets new members: see first-start.yaml. Without it, a pod that has lost
-            # its volume does not start, instead of forgetting what it has acknowledged.
+            # its volume does not start.
             - name: RAFT_BOOTSTRAP
               valueFrom:
                 configMapKeyRef:

@@ -42,7 +42,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} leaders: clients may write to different clusters"
-          description: "Old members run beside a restored or recovered cluster, or a member was bootstrapped twice. Stop the wrong side, and keep its data. Separate clusters need separate scrape jobs."
+          description: "Old members run beside a restored or recovered cluster, or a cluster was bootstrapped twice. Stop the wrong side, and keep its data. Separate clusters need separate scrape jobs."
 
       - alert: RaftGroupsDown
         expr: raft_groups_leaderless + raft_groups_stalled + raft_groups_stopped + raft_host_is_stalled > 0

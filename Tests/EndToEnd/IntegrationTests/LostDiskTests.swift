@@ -33,7 +33,7 @@ struct LostDiskTests {
         #expect(try await cluster.run("get", "a").text == "1")
     }
 
-    @Test("A majority that was bootstrapped again and a member with the old data refuse each other with a reason")
+    @Test("A majority that was bootstrapped again forms no second cluster, and the status says whom it waits for")
     func bootstrappedAgain() async throws {
         let cluster = try await ServedCluster(3)
         try await cluster.bootstrap([1, 2, 3])
@@ -48,17 +48,15 @@ struct LostDiskTests {
             }
             try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members)
         }
-        try await cluster.putUntilDone("new", "2")
-        // This creates a newer configuration than any that node 1 knows.
-        try await cluster.require("leader", "prefer", "2")
-        try await cluster.start(1, data: "data-1")
-        try await eventually("the two histories refuse each other") {
-            (1...3).contains { cluster.log(of: $0).contains("is of another history of cluster test") }
+        try await eventually("the status names the missing member") {
+            try await cluster.run("status").text.contains("needs all initial members, and waits for node 1")
         }
-        for key in 1...50 { try await cluster.putUntilDone("new\(key)", "2") }
-        #expect(try await cluster.run("get", "new").text == "2")
-        #expect(try await cluster.run("get", "old5").code == 3)
-        let alone = try await cluster.run("get", "old5", "--context", "only-1.json", "--timeout", "1s")
-        #expect(alone.code != 0 && alone.text.isEmpty, "node 1 answers out of the other history: \(alone.text)")
+        #expect(try await cluster.run("put", "new", "2", "--timeout", "2s").code != 0)
+        try await cluster.start(1, data: "data-1")
+        try await eventually("node 1 refuses the others") {
+            (1...3).contains { cluster.log(of: $0).contains("came back without its data") }
+        }
+        #expect(try await cluster.run("put", "new", "2", "--timeout", "2s").code != 0)
+        #expect(try await cluster.run("get", "old5", "--timeout", "1s").code != 3)
     }
 }

@@ -1,7 +1,7 @@
 /// The history of a cluster to which a node's log belongs. Each node sends it in its ``Hello``.
 ///
 /// Two clusters that were bootstrapped with the same members have the same ``Hello/bootstrap``. This happens, for
-/// example, when a majority of the members lose their disks and are bootstrapped again. The two histories have
+/// example, when all initial members lose their disks and are bootstrapped again. The two histories have
 /// different ids, so that a member with the old data and the new members refuse each other.
 package struct ClusterHistory: Hashable, Sendable {
     /// The id of the history: ``ClusterConfiguration/historyID``.

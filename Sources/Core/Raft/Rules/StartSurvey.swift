@@ -5,8 +5,6 @@
 ///
 /// The question is a request for a read index in term 0, which every release refuses at once in every role.
 struct StartSurvey: Sendable {
-    /// Beyond the ids of ``LinkWatch``. Requests for real reads have random ids.
-    static let id: UInt64 = 1025
     private static let logInterval = Duration.seconds(60)
 
     /// Nil before the survey, and once this node has heard a leader.
@@ -20,9 +18,12 @@ struct StartSurvey: Sendable {
     private var committed: (entry: LogID, knownBy: NodeID)?
     /// The newest log of a member that can be elected.
     private var newestLog = LogID.zero
+    private var termAtStart: Term = 0
+    private var highestTerm: Term = 0
     private var loggedAt: Instant?
 
-    mutating func begin(now: Instant) {
+    mutating func begin(in term: Term, now: Instant) {
+        termAtStart = term
         startedAt = now
         nextQuestion = now
     }
@@ -32,6 +33,10 @@ struct StartSurvey: Sendable {
         startedAt = nil
         nextQuestion = nil
     }
+
+    /// Whether this node may have forgotten a vote in the term, as an old copy does. Pre-votes must still pass, so that the
+    /// terms can grow beyond it.
+    func mayHaveVoted(in term: Term) -> Bool { termAtStart < term && term <= highestTerm }
 
     /// Whether this node may vote for a candidate with this log, which may be its own.
     func admits(_ lastLog: LogID, _ state: borrowing NodeState) -> Bool {
@@ -72,7 +77,8 @@ struct StartSurvey: Sendable {
         let next = state.now + timeout / 4
         nextQuestion = isOverdue ? next : min(next, startedAt + timeout)
         for member in silent {
-            effects.add(.askReadIndex(member, ReadIndexRequest(term: 0, asker: state.me, id: Self.id)))
+            effects.add(
+                .askReadIndex(member, ReadIndexRequest(term: 0, asker: state.me, id: ReadIndexRequest.surveyID)))
         }
         guard isOverdue, loggedAt.map({ state.now - $0 >= Self.logInterval }) ?? true, let text = text(state) else {
             return
@@ -91,6 +97,7 @@ struct StartSurvey: Sendable {
     mutating func note(_ reply: ReadIndexReply, from member: NodeID, in configuration: ClusterConfiguration?) {
         if !answered.contains(member) { answered.append(member) }
         if !met.contains(member) { met.append(member) }
+        if startedAt != nil { highestTerm = max(highestTerm, reply.term) }
         guard let knowledge = reply.knowledge else { return }
         if knowledge.committed > committed?.entry ?? .zero { committed = (knowledge.committed, member) }
         if configuration?.isVoter(member) == true, configuration?.isWitness(member) == false {

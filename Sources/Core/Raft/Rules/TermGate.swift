@@ -60,7 +60,7 @@ enum TermGate {
                 return .stay
             }
             return adopt(request.term, isPassive: isPassive, &state, &effects)
-        case .peer(.reply(.readIndex(let reply), let from)) where reply.id == StartSurvey.id:
+        case .peer(.reply(.readIndex(let reply), let from)) where reply.id == ReadIndexRequest.surveyID:
             // Its term is ignored. A member that is cut off from the leader must not depose it this way.
             state.survey.note(reply, from: from, in: state.membership.current)
             state.unreachable.recordContact(from)

@@ -45,6 +45,7 @@ enum Voting {
             return false
         }
         guard state.survey.admits(request.lastLog, state) else { return false }
+        if request.phase == .vote, state.survey.mayHaveVoted(in: request.term) { return false }
         if request.phase == .preVote, request.term > state.currentTerm { return true }
         guard request.term == state.currentTerm else { return false }
         guard let vote = state.hardState.votedFor, vote != request.candidate else { return true }

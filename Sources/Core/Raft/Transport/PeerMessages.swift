@@ -294,6 +294,9 @@ public struct TimeoutNowRequest: Hashable, Sendable {
 /// §6.4). Any member can ask the leader that it follows. The leader replies only after a quorum has confirmed it since
 /// the reads began. The request itself is the asker's confirmation.
 public struct ReadIndexRequest: Hashable, Sendable {
+    /// The id with which a member that has started asks what is committed. It follows the ids of the tests of links.
+    package static let surveyID: UInt64 = 1025
+
     package var term: Term
     package var asker: NodeID
     /// The id of the request. The reply repeats it.

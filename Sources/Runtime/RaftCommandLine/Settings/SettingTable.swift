@@ -100,7 +100,7 @@ package enum SettingTable {
             ),
             Setting(
                 "--bootstrap", .node, .on { try $0.begin(.bootstrap) },
-                "Create the cluster with --members. Only for the very first start of an initial member. Never leave RAFT_BOOTSTRAP in a unit file: a member that lost its disk would start as a new one, and acknowledged writes could be lost."
+                "Create the cluster with --members, if the data directory is empty. The first election needs all of them."
             ),
             Setting(
                 "--bootstrap", .host, .on { try $0.begin(.bootstrap) },

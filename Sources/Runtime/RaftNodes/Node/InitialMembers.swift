@@ -3,23 +3,19 @@ internal import RaftTransport
 
 /// What a node does when its data directory is empty. A directory with data says itself who the members are.
 ///
-/// A list of voters creates a new cluster, so in production pass it only at the first start:
+/// A list of voters creates a new cluster:
 ///
 /// ```swift
 /// members: [1: "a.example:7001", 2: "b.example:7001", 3: "c.example:7001"]   // a new cluster of these three voters
 /// members: .join                                                             // a member of a cluster that is running
 /// ```
 ///
-/// A cluster must be begun only once. A member that lost its data has also lost its votes and what it acknowledged, so it
+/// The first election needs all of them. A member that lost its data is refused by the others. It
 /// comes back by ``join``, after it was removed.
 ///
 /// A node with data accepts the original list, or a list of exactly the current members, and refuses any other list. On
 /// a restored directory it ignores a list that no longer fits. A drill keeps its addresses, which `raft member move`
 /// changes.
-///
-/// After a restore, a majority of empty members with the old list forms a second, empty cluster, unless a restored
-/// member answers at its listed address within two seconds. That cluster stops only when it meets the result of a
-/// recovery, or of a restore with `--supersede`.
 public struct InitialMembers: Sendable, ExpressibleByDictionaryLiteral {
     enum Start: Sendable {
         case begin([ClusterConfiguration.Member])

@@ -196,13 +196,13 @@ package final class SimulatedCluster {
         return checker.canServe(others.map(\.id))
     }
 
-    /// Whether a majority of the initial members would be without data, and one of them bootstrapped again. They would elect
+    /// Whether all initial members would be without data, and one of them bootstrapped again. They would elect
     /// a leader of their own, and no rule can prevent that.
     private func wouldBeginSecondHistory(emptying id: NodeID, isBootstrapped: Bool) -> Bool {
         let empty = nodes.prefix(profile.nodeCount).filter { node in
             node.id == id || checker.withoutMemory.contains(node.id) && checker.mirrors[node.id]!.entries.count <= 1
         }
-        return empty.count * 2 > profile.nodeCount
+        return empty.count == profile.nodeCount
             && empty.contains { $0.id == id ? isBootstrapped : $0.members != nil }
     }
 

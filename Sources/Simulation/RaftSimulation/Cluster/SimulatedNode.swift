@@ -353,7 +353,7 @@ package final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Deletes the node's disk and restarts it as if it were new.
-    func loseDisk() {
+    package func loseDisk() {
         crash(losingPower: false)
         fileSystem.loseEverything()
         guest?.lostDisk(of: id)

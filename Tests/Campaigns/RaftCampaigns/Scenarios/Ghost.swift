@@ -102,6 +102,10 @@ final class Ghost: PeerReceiver, @unchecked Sendable {
     // MARK: Answering
 
     func receive(_ request: PeerRequest, reply: any ReplyPath) {
+        // The question of a node that has started. A ghost claims nothing that its scenario does not say.
+        if case .readIndex(let question) = request, question.term == 0, question.id == ReadIndexRequest.surveyID {
+            return reply.send(.readIndex(ReadIndexReply(term: 0, id: question.id, index: nil)))
+        }
         questions.append(Question(request: request, path: reply))
         answerByItself(questions.count - 1)
     }

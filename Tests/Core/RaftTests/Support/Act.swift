@@ -9,6 +9,7 @@ enum Act: Equatable {
     case setStreams(to: [NodeID])
     case rememberJoining
     case keepHistoryID
+    case keepContradiction(LogIndex)
     case append(NodeID, StreamID, AppendRequest, readThrough: LogIndex? = nil)
     case heartbeat(NodeID, HeartbeatRequest)
     case timeoutNow(NodeID, TimeoutNowRequest)
@@ -55,6 +56,7 @@ enum Act: Equatable {
         case .setStreams(to: let peers): self = .setStreams(to: peers)
         case .rememberJoining: self = .rememberJoining
         case .keepHistoryID: self = .keepHistoryID
+        case .keepContradiction(let index): self = .keepContradiction(index)
         case .append(let peer, let stream, let order):
             self = .append(peer, stream, order.request, readThrough: order.readThrough)
         case .heartbeat(let peer, _, let request): self = .heartbeat(peer, request)
@@ -108,6 +110,7 @@ enum Act: Equatable {
         case .setStreams(to: let peers): peers.isEmpty ? "end streams" : "set streams"
         case .rememberJoining: "remember joining"
         case .keepHistoryID: "keep history id"
+        case .keepContradiction: "keep contradiction"
         case .append: "append"
         case .heartbeat: "heartbeat"
         case .timeoutNow: "timeout-now"

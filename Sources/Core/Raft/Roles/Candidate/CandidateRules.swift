@@ -156,9 +156,9 @@ struct CandidateRules: RoleRules {
     }
 
     private func isElected(_ state: borrowing NodeState) -> Bool {
-        guard let configuration = state.membership.current, state.survey.admits(state.log.last, state) else {
-            return false
-        }
+        guard let configuration = state.membership.current else { return false }
+        if phase == .preVote, !state.survey.admits(state.log.last, state) { return false }
+        if phase == .vote, state.survey.mayHaveVoted(in: state.currentTerm) { return false }
         // A majority may have been bootstrapped a second time, and only the last member would know.
         if state.awaitsFirstLeader { return configuration.voters.allSatisfy(granted.contains) }
         return VoterQuorum(configuration).isReached { granted.contains($0) }

@@ -49,7 +49,7 @@ struct LearnerRules: RoleRules {
         guard let batch = builder.finish() else { return .stay }
         state.write(keeping: .zero, [batch], configurations: [(batch.last, configuration)], &effects)
         state.initializing = call
-        if state.awaitsFirstLeader { state.survey.begin(now: state.now) }
+        if state.awaitsFirstLeader { state.survey.begin(in: state.currentTerm, now: state.now) }
         return .become(.follower)
     }
 

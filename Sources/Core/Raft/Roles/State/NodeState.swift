@@ -338,7 +338,7 @@ struct NodeState: ~Copyable, Sendable {
     mutating func refuse(_ request: ReadIndexRequest, _ path: any ReplyPath, _ effects: inout Effects) {
         guard !ReachProbe.ignores(request, self) else { return }
         var reply = ReadIndexReply(term: currentTerm, id: request.id, index: nil)
-        if request.id == StartSurvey.id {
+        if request.id == ReadIndexRequest.surveyID {
             survey.noteQuestion(from: request.asker, now: now)
             unreachable.recordContact(request.asker)
             reply.knowledge = knowledge

@@ -177,7 +177,7 @@ actor NodeLifecycle {
         if let index = parts.handle.keptContradiction, (node.log.purged.index...node.log.last.index).contains(index) {
             node.contradictedCommit = index
         }
-        if node.membership.current != nil { node.survey.begin(now: node.now) }
+        if node.membership.current != nil { node.survey.begin(in: node.currentTerm, now: node.now) }
         for id in recovery.unusable { node.snapshots.noteDamage(id) }
         // Releases before 0.8.0 could fill the disk with snapshots, and then no new one can be recorded.
         node.snapshots.isPruningDue = recovery.snapshots.count > 2 && recovery.unusable.isEmpty

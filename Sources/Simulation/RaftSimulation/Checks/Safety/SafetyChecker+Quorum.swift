@@ -22,6 +22,9 @@ extension SafetyChecker {
         func isDecided(_ configuration: ClusterConfiguration) -> Bool { configuration.isDecided { ids.contains($0) } }
         guard let committed = committedConfiguration, isDecided(committed) else { return false }
         let furthest = ids.map { logEnd(of: $0) }.max() ?? .zero
+        // A first election needs all initial members.
+        let isFirst = furthest.term == 0 && committed.members.allSatisfy { $0.incarnation == nil }
+        if isFirst, !committed.voters.allSatisfy(given.contains) { return false }
         return ids.allSatisfy { id in
             // The result of an interrupted write is known only after the next start.
             let isOpen = mirrors[id]?.torn.isEmpty == false

@@ -1,0 +1,35 @@
+import Testing
+
+@testable import Raft
+
+@Suite("A leader that lacks committed entries")
+struct ContradictionTests {
+    private func append(after previous: LogID, _ terms: [Term], term: Term = 3) -> PeerRequest {
+        .append(
+            AppendRequest(
+                term: term, leader: 2, stream: StreamID(1), sequence: 1, previous: previous, leaderCommit: 0,
+                entries: terms.isEmpty ? [] : [batch(from: previous.index.next, terms)]))
+    }
+
+    @Test(
+        "The member keeps its log, records why it stops, and neither follows nor votes again",
+        arguments: [(LogID(2, 1), [3]), (LogID(3, 3), []), (LogID(1, 1), [1, 3, 3, 3])] as [(LogID, [Term])])
+    func stops(previous: LogID, terms: [Term]) {
+        let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2], commit: 4)
+        #expect(desk.step([desk.request(append(after: previous, terms))]).acts.contains(.keepContradiction(4)))
+        #expect(desk.summary.last == LogID(4, 2))
+        #expect(desk.summary.leader == nil)
+        #expect(!desk.mayVote)
+        let reason = desk.state.contradiction?.message
+        #expect(reason?.contains("raft recover") == true)
+        desk.expect(desk.request(append(after: LogID(4, 2), [3])))
+    }
+
+    @Test("Repeated committed entries, and other entries beyond them, contradict nothing")
+    func goesOn() {
+        let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2], commit: 3)
+        desk.step([desk.request(append(after: LogID(1, 1), [1, 2, 3]))])
+        #expect(desk.summary.last == LogID(4, 3))
+        #expect(desk.mayVote)
+    }
+}
