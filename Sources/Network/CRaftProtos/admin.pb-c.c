@@ -2721,7 +2721,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__peer__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__peer__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors[10] =
+static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors[11] =
 {
   {
     "heartbeat_interval",
@@ -2843,9 +2843,22 @@ static const ProtobufCFieldDescriptor raft__admin__v1__policy__field_descriptors
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "dormant_zones",
+    11,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Policy, dormant_zones),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__policy__field_indices_by_name[] = {
   6,   /* field[6] = application_version */
+  10,   /* field[10] = dormant_zones */
   4,   /* field[4] = durable_zones */
   2,   /* field[2] = greatest_election_timeout */
   0,   /* field[0] = heartbeat_interval */
@@ -2859,7 +2872,7 @@ static const unsigned raft__admin__v1__policy__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__policy__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 10 }
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor =
 {
@@ -2869,7 +2882,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__policy__descriptor =
   "Raft__Admin__V1__Policy",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Policy),
-  10,
+  11,
   raft__admin__v1__policy__field_descriptors,
   raft__admin__v1__policy__field_indices_by_name,
   1,  raft__admin__v1__policy__number_ranges,
@@ -4221,7 +4234,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__links__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__links__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[9] =
+static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descriptors[8] =
 {
   {
     "generation",
@@ -4308,18 +4321,6 @@ static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descrip
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
-    "attempt",
-    8,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_UINT32,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Admin__V1__Safeguards, attempt),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
-  {
     "all_revocations",
     9,
     PROTOBUF_C_LABEL_NONE,
@@ -4333,8 +4334,7 @@ static const ProtobufCFieldDescriptor raft__admin__v1__safeguards__field_descrip
   },
 };
 static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
-  8,   /* field[8] = all_revocations */
-  7,   /* field[7] = attempt */
+  7,   /* field[7] = all_revocations */
   5,   /* field[5] = audit */
   2,   /* field[2] = authorities */
   6,   /* field[6] = backups */
@@ -4343,10 +4343,11 @@ static const unsigned raft__admin__v1__safeguards__field_indices_by_name[] = {
   4,   /* field[4] = identities */
   3,   /* field[3] = revocations */
 };
-static const ProtobufCIntRange raft__admin__v1__safeguards__number_ranges[1 + 1] =
+static const ProtobufCIntRange raft__admin__v1__safeguards__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 0, 9 }
+  { 9, 7 },
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
 {
@@ -4356,10 +4357,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__safeguards__descriptor =
   "Raft__Admin__V1__Safeguards",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Safeguards),
-  9,
+  8,
   raft__admin__v1__safeguards__field_descriptors,
   raft__admin__v1__safeguards__field_indices_by_name,
-  1,  raft__admin__v1__safeguards__number_ranges,
+  2,  raft__admin__v1__safeguards__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__safeguards__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -739,7 +739,7 @@ const ProtobufCMessageDescriptor raft__host__v1__message__descriptor =
   (ProtobufCMessageInit) raft__host__v1__message__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[26] =
+static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[27] =
 {
   {
     "address",
@@ -1053,6 +1053,18 @@ static const ProtobufCFieldDescriptor raft__host__v1__beat__field_descriptors[26
     0 | PROTOBUF_C_FIELD_FLAG_PACKED,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "service",
+    157,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Beat, service),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   0,   /* field[0] = address */
@@ -1076,6 +1088,7 @@ static const unsigned raft__host__v1__beat__field_indices_by_name[] = {
   17,   /* field[17] = reached */
   18,   /* field[18] = round_trip_microseconds */
   7,   /* field[7] = run */
+  26,   /* field[26] = service */
   21,   /* field[21] = service_version */
   23,   /* field[23] = service_version_in_use */
   25,   /* field[25] = superseded */
@@ -1088,7 +1101,7 @@ static const ProtobufCIntRange raft__host__v1__beat__number_ranges[4 + 1] =
   { 15, 12 },
   { 30, 17 },
   { 155, 24 },
-  { 0, 26 }
+  { 0, 27 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
 {
@@ -1098,7 +1111,7 @@ const ProtobufCMessageDescriptor raft__host__v1__beat__descriptor =
   "Raft__Host__V1__Beat",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Beat),
-  26,
+  27,
   raft__host__v1__beat__field_descriptors,
   raft__host__v1__beat__field_indices_by_name,
   4,  raft__host__v1__beat__number_ranges,

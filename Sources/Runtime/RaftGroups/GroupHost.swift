@@ -48,7 +48,7 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     /// 0 unless the host runs actors.
     package var fixedGroupCount: Int { context.settings.layout?.names.count ?? 0 }
     package var generation: HostGeneration { context.generation }
-    package var clusterGeneration: ClusterGeneration { generation.of(context.disk) }
+    package var clusterGeneration: ClusterGeneration { generation.named(context.service ?? context.disk.rawValue) }
     package var status: HostStatus { published.status.withLock { $0 } }
     /// A part of ``status`` that is cheap enough to read for each call.
     package var cutOffHosts: Set<NodeID> { published.status.withLock { $0.cutOffHosts } }

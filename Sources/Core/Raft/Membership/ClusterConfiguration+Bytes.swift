@@ -42,7 +42,7 @@ extension ClusterConfiguration {
     ///     8 the node is a standby, no bytes; 9 the standby delay, u64 nanoseconds; 10 standbys are paused, no bytes
     ///
     /// The history id is written as the last removed member, under node id 0, which no node has. Releases that do not
-    /// know it therefore keep it from one configuration to the next.
+    /// know it therefore keep it from one configuration to the next. So is the dormant number of zones, under 2^64 − 5.
     package var encoded: [UInt8] {
         let version = format
         let isPlain = version == Self.plainVersion
@@ -64,7 +64,11 @@ extension ClusterConfiguration {
         guard !isPlain else { return bytes }
         bytes.put(UInt32(leaving.count))
         for id in leaving { bytes.put(id.rawValue) }
-        let marked = records + (historyID.map { [Removed(id: 0, incarnation: Incarnation(rawValue: $0))] } ?? [])
+        var marked = records
+        if let count = policy.dormantZones {
+            marked.append(Removed(id: .dormantZonesMark, incarnation: Incarnation(rawValue: UInt64(count))))
+        }
+        if let historyID { marked.append(Removed(id: 0, incarnation: Incarnation(rawValue: historyID))) }
         bytes.put(UInt32(marked.count))
         for gone in marked {
             bytes.put(gone.id.rawValue)
@@ -177,12 +181,17 @@ extension ClusterConfiguration {
         var removed: [Removed] = []
         var leaseWindow: Duration?
         var historyID: UInt64?
+        var policy = Policy()
         if version != Self.plainVersion {
             for _ in 0..<(try count("leaving", size: 8)) { leaving.append(NodeID(try take(UInt64.self))) }
             for _ in 0..<(try count("removed", size: 16)) {
                 let id = NodeID(try take(UInt64.self))
                 let incarnation = try takeIncarnation()
-                if id != 0 {
+                if id == .dormantZonesMark {
+                    guard let count = incarnation?.rawValue, (2...255).contains(count), policy.dormantZones == nil
+                    else { throw corrupt("dormant number of zones") }
+                    policy.dormantZones = Int(count)
+                } else if id != 0 {
                     removed.append(Removed(id: id, incarnation: incarnation))
                 } else {
                     guard let incarnation, historyID == nil else { throw corrupt("history id") }
@@ -194,7 +203,6 @@ extension ClusterConfiguration {
             guard let nanoseconds = Int64(exactly: try take(UInt64.self)) else { throw corrupt("lease window") }
             if nanoseconds != 0 || version == Self.leasedVersion { leaseWindow = .nanoseconds(nanoseconds) }
         }
-        var policy = Policy()
         if version >= Self.placedVersion {
             for _ in 0..<(try take(UInt16.self)) {
                 let node = NodeID(try take(UInt64.self))

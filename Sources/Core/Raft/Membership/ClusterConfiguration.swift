@@ -60,6 +60,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         /// In how many zones an entry must be on disk, by a majority of the voters besides, before it counts as
         /// committed. 1 is the plain rule of Raft.
         public var durableZones: Int
+        /// The ``durableZones`` from before a restore or a recovery, until the members span that many zones again.
+        package var dormantZones: Int?
         /// What the members may write.
         public var version: ClusterVersion
         /// The newest version of the program's commands that every member can apply; see
@@ -244,10 +246,11 @@ public struct ClusterConfiguration: Hashable, Sendable {
                 "each write needs copies in \(policy.durableZones) zones, and the members with data would be in \(zoneCount) zone\(zoneCount == 1 ? "" : "s"); ask for \(zoneCount > 1 ? "1 to \(zoneCount) copies" : "1 copy") (`raft member copies`), or name the zones of more members (`raft member zone`)",
                 what: "change")
         }
+        // Each of these is encoded in the place of one removed member: see `encoded`.
+        let reservedCount = (historyID == nil ? 0 : 1) + (policy.dormantZones == nil ? 0 : 1)
         contents = Contents(
             voterSets: sets, members: sorted, leaving: going,
-            // The history id is encoded in the place of one removed member: see `encoded`.
-            removed: historyID == nil ? removed : removed.limited(to: Self.maximumRemovedCount - 1),
+            removed: removed.limited(to: Self.maximumRemovedCount - reservedCount),
             leaseWindow: leaseWindow.map { Duration.nanoseconds($0.wholeNanoseconds) }, historyID: historyID,
             policy: policy)
     }
@@ -401,8 +404,12 @@ extension ClusterConfiguration: CustomStringConvertible {
 }
 
 extension ClusterConfiguration.Policy {
-    /// The versions alone: what a cluster must keep that continues with the state of this one.
-    var versions: Self { Self(version: version, applicationVersion: applicationVersion) }
+    /// What a cluster keeps that continues with the state of this one: the versions, which that state may need, and the copies.
+    var inherited: Self {
+        var policy = Self(version: version, applicationVersion: applicationVersion)
+        policy.dormantZones = durableZones > 1 ? durableZones : dormantZones
+        return policy
+    }
 
     mutating func raise(to versions: SupportedVersions) {
         version = max(version, versions.cluster)
@@ -417,10 +424,11 @@ extension ClusterConfiguration.Policy: CustomStringConvertible {
     public var description: String {
         let standbys =
             areStandbysPaused ? "; standbys paused" : hasStandbySettings ? "; standbys after \(standbyDelay)" : ""
+        let dormant = dormantZones.map { "; durable in \($0) zones once the members span them" } ?? ""
         return (version > .first ? "; cluster version \(version)" : "")
             + (applicationVersion > 0 ? "; version \(applicationVersion) of the program's commands" : "")
             + (timing.map { "; election timeout \($0.electionTimeout.lowerBound)" } ?? "")
             + (preferredZone.map { "; preferably led from \($0)" } ?? "")
-            + (durableZones > 1 ? "; durable in \(durableZones) zones" : "") + standbys
+            + (durableZones > 1 ? "; durable in \(durableZones) zones" : "") + dormant + standbys
     }
 }

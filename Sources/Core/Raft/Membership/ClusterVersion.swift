@@ -13,6 +13,10 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     /// The lowest version at which a cluster runs, and the newest that 0.8.0 can read. A leader that finds a lower one raises
     /// it with its first entry, even if the version is held.
     package static let lowest = ClusterVersion(rawValue: 7)
+    /// From this version on, a restore of several nodes takes its final id: see ``ClusterGeneration``.
+    package static let timedGenerations = ClusterVersion(rawValue: 8)
+    /// From this version on, a backup for etcdctl has a label.
+    package static let labelsBeforeHash = ClusterVersion(rawValue: 8)
     /// The newest version that this program can read and write.
     public static let newest = ClusterVersion(rawValue: 8)
 

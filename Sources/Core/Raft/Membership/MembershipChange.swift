@@ -67,7 +67,9 @@ enum MembershipChange {
                 return .refused(RaftError(.invalidConfiguration, "no member is in zone \(zone); \(known)"))
             }
             policy.preferredZone = zone
-        case .durableZones(let count): policy.durableZones = count
+        case .durableZones(let count):
+            policy.durableZones = count
+            policy.dormantZones = nil
         case .standby(.mark(let id, let isOn)):
             guard !isOn || !configuration.isVoter(id) else {
                 return .refused(

@@ -42,6 +42,8 @@ package final class HostConditions: @unchecked Sendable {
     package var roundTrips: [NodeID: Duration] = [:]
     /// The hosts that each other host cannot call, as of its last beat.
     package var unreachableHosts: [NodeID: [NodeID]] = [:]
+    /// Whether this host was restored, and waits for the others of its restore. No group may elect a leader until then.
+    package var awaitsRestoredHosts = false
 
     /// The highest versions that the groups of this host have; nil without groups.
     package fileprivate(set) var versionsInUse: SupportedVersions?
@@ -119,6 +121,8 @@ package final class HostShare: @unchecked Sendable {
     func serviceVersion(outside group: ClusterConfiguration) -> UInt32 {
         conditions.serviceVersions.reduce(.max) { group.contains($1.key) ? $0 : min($0, $1.value) }
     }
+
+    var awaitsRestoredHosts: Bool { conditions.awaitsRestoredHosts }
 
     func avoids(_ host: NodeID) -> Bool { conditions.avoided.contains(host) }
 

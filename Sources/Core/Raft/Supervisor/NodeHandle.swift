@@ -231,7 +231,7 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
         if let theirs = hello.bootstrap, let ours = mine.bootstrap, theirs != ours {
             return .refused(
-                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory (its generation is \(String(theirs, radix: 16)), here \(String(ours, radix: 16))). To replace both, restore every member with --supersede and a higher --attempt"
+                "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory. `raft status` shows their generations. To replace both, restore every member with --supersede"
             )
         }
         if let theirs = hello.history, let ours = mine.history, theirs.isCommitted, ours.isCommitted,
@@ -306,7 +306,7 @@ final class NodeHandle: PeerReceiver, Sendable {
         let difference = "(\(hex(hello.history?.id)), here \(hex(ours.id)))"
         guard !IndexGap.isBefore(hello.configuration.index) else {
             return .refused(
-                "the data of node \(hello.node) is of another history of cluster \(hello.cluster) \(difference): one backup was restored twice with the same options, and each history may have acknowledged writes that the other lacks. To begin at the backup, stop all members and restore each with --supersede and a higher --attempt. To keep one history, use `raft recover` on one of its members"
+                "the data of node \(hello.node) is of another history of cluster \(hello.cluster) \(difference): one backup was restored twice with the same options, and each history may have acknowledged writes that the other lacks. To begin at the backup, stop all members and restore each with --supersede. To keep one history, use `raft recover` on one of its members"
             )
         }
         return .refused(
@@ -348,7 +348,12 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
         // Nothing that a learner says counts before a leader binds its incarnation.
         guard configuration.isVoter(hello.node) else { return .accepted }
-        guard let known = peers.incarnation(of: hello.node) else { return remember(hello) }
+        guard let known = peers.incarnation(of: hello.node) else {
+            // A first election needs this node, so a stranger that has had one is of an earlier restore with the same options. It
+            // refuses this node, and will be restored in its turn.
+            let isEarlier = hello.history != nil && configuration.generation().isPending
+            return isEarlier && configuration.historyID == nil ? .accepted : remember(hello)
+        }
         guard known == hello.incarnation || isNewer else { return Self.otherIncarnation(hello, than: known) }
         return .accepted
     }
@@ -396,8 +401,11 @@ extension NodeHandle {
     }
 
     var generation: ClusterGeneration {
-        let (id, configuration) = published.withLock { ($0.hello.bootstrap, $0.configuration) }
-        return configuration?.generation(id: id ?? 0) ?? ClusterGeneration(id: id ?? 0)
+        let (own, configuration) = published.withLock { ($0.hello, $0.configuration) }
+        let id = own.bootstrap ?? 0
+        guard let configuration else { return ClusterGeneration(id: id) }
+        let isCommitted = own.history?.isCommitted == true && own.history?.id == configuration.historyID
+        return configuration.generation(id: id, isHistoryCommitted: isCommitted)
     }
 
     /// Only a member with data counts. Witnesses and removed members are trusted less, and no recovery begins with them.

@@ -76,7 +76,7 @@ package struct EndMark: Sendable {
     private func supersededError(_ evidence: String) -> RaftError {
         RaftError(
             .wrongDirectory,
-            "the cluster in \(directory) was superseded by a recovery or a restore, \(evidence). The data is kept: it lacks the new cluster's writes, and may hold others. Move it away, and add this node to the new cluster with an empty directory. To return to the old cluster instead, stop the new one and remove \(supersededPath). If this is the cluster that you have just restored, repeat that with a higher --attempt"
+            "the cluster in \(directory) was superseded by a recovery or a restore, \(evidence). The data is kept: it lacks the new cluster's writes, and may hold others. Move it away, and add this node to the new cluster with an empty directory. To return to the old cluster instead, stop the new one and remove \(supersededPath). If this is the cluster that you have just restored or recovered, a clock was wrong: repeat that with --supersede-generation and the generation that `raft status` shows for the other one"
         )
     }
 }

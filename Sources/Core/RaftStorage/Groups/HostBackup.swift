@@ -17,6 +17,11 @@ package struct HostBackup: Sendable {
     package private(set) var groups: [(name: String, snapshot: any SnapshotReader)] = []
     package private(set) var deleted: [String] = []
 
+    /// The number of voters of the largest group.
+    package var maximumVoterCount: Int {
+        groups.compactMap { $0.snapshot.manifest.configuration.voterSets.last?.count }.max() ?? 0
+    }
+
     package static func isOfHosts(_ manifest: SnapshotManifest) -> Bool { manifest.id.builder == mark }
 
     /// Reads the whole file, and verifies it and each group. Nil for the backup of a single group.

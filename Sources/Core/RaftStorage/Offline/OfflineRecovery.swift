@@ -50,7 +50,7 @@ package final class OfflineRecovery: Sendable {
             .open(
                 data, comparing: others, acceptsLoss: acceptsLoss, isDrill: succession.isDrill, fileSystem: fileSystem),
             address: address,
-            gap: nil, succession, using: &generator)
+            gap: nil, succession.now(), using: &generator)
     }
 
     /// - Parameter gap: how many indices the new log skips after the end of the old one.

@@ -12,7 +12,6 @@ package final class OfflineRestore: Sendable {
 
     /// Reads the snapshot's manifest. Changes nothing.
     ///
-    /// Use a different `attempt` for each cluster that is restored from the same file with the same name and members.
     /// `generator` is the random source for the new incarnation.
     /// - Throws: as ``SavedSnapshot/init(_:fileSystem:)`` and
     ///   `RestorePlan.init(of:cluster:node:members:incarnation:attempt:)`.

@@ -2,7 +2,8 @@ internal import Raft
 
 /// The time and the cluster of a backup, behind its snapshot. docs/reference/formats.md has the layout.
 ///
-/// It takes the place of the hash that `etcdctl snapshot save` appends, which a reader skips.
+/// It takes the place of the hash that `etcdctl snapshot save` appends, which a reader skips. In a file that has that hash, it
+/// stands before it.
 package struct BackupLabel: Hashable, Sendable {
     private static let (size, timeSize, nameSize) = (32, 5, 23)
     /// Release 0.4.0 wrote this title, the seconds as an i64 and 12 zeros, and no name.
@@ -33,10 +34,18 @@ package struct BackupLabel: Hashable, Sendable {
         return [UInt8](repeating: 0, count: -fileSize & 511) + bytes
     }
 
+    /// The same for a file to which a hash will be appended. They end at a multiple of 512 bytes.
+    package func bytesBeforeHash(after fileSize: Int) -> [UInt8] { bytes(after: fileSize + Self.size) }
+
     /// Nil if the file has no intact label.
     static func of(_ file: any StorageFile) throws(RaftError) -> BackupLabel? {
         let end = try file.size()
         guard end % 512 == size else { return nil }
+        if let label = try of(file, endingAt: end) { return label }
+        return end > size ? try of(file, endingAt: end - size) : nil
+    }
+
+    private static func of(_ file: any StorageFile, endingAt end: Int) throws(RaftError) -> BackupLabel? {
         let tail = try file.bytes((end - size)..<end)
         guard tail.count == size, tail.withUnsafeBytes({ Format.checksum($0.slice(0..<28)) == $0.word32(28) }) else {
             return nil

@@ -52,14 +52,20 @@ enum SnapshotFile {
     }
 
     /// `etcdctl snapshot save` writes zeros up to a multiple of 512 bytes and a SHA-256 behind the snapshot. A
-    /// ``BackupLabel`` has the same shape.
+    /// ``BackupLabel`` has the same shape, or stands before the SHA-256.
     private static func sizeWithoutPadding(of file: any StorageFile) throws(RaftError) -> Int {
         let size = try file.size()
         guard size > 512, size % 512 == 32 else { return size }
-        let tail = try file.bytes((size - 544)..<size)
-        let mark = tail.withUnsafeBytes { $0.word64(536) }
-        guard mark != trailerMagic, mark != BackupRevocations.magic else { return size }
-        return size - 32 - tail.prefix(512).reversed().prefix { $0 == 0 }.count
+        let start = max(size - 1056, 0)
+        let tail = try file.bytes(start..<size)
+        for skipped in [0, 32, 64] {
+            let zeroCount = skipped == 0 ? 0 : tail.dropLast(skipped).reversed().prefix { $0 == 0 }.count
+            let end = tail.count - skipped - zeroCount
+            guard end >= 8 else { continue }
+            let mark = tail.withUnsafeBytes { $0.word64(end - 8) }
+            if mark == trailerMagic || mark == BackupRevocations.magic { return start + end }
+        }
+        return size
     }
 
     /// Where a backup has its ``BackupRevocations``. The snapshot ends before them.

@@ -76,9 +76,12 @@ final class EtcdStore: EtcdBackend {
         let known = knownID.load(ordering: .relaxed)
         guard known == 0 else { return known }
         guard let configuration = node.withStatus({ $0.configuration }) else { return namedID }
-        let id =
-            configuration.generationStart.map { EtcdHeader.clusterID(namedID, start: $0.index.rawValue) } ?? namedID
-        knownID.store(id, ordering: .relaxed)
+        let generation = node.generation
+        // A repeated restore of several members begins at the same index.
+        let repetition = generation.id == node.clusterGenerationID ? 0 : generation.id
+        let start = configuration.generationStart?.index.rawValue
+        let id = start.map { EtcdHeader.clusterID(namedID, start: $0 ^ repetition) } ?? namedID
+        if !generation.isPending { knownID.store(id, ordering: .relaxed) }
         return id
     }
 

@@ -21,6 +21,7 @@ final class EtcdStoreBackup: EtcdBackup {
     private let phase = Locked(Phase.idle)
     /// What the writer has made of the pieces so far.
     private let output = Locked<[UInt8]>([])
+    private let writtenCount = Locked(0)
     private let store: EtcdStore
     private let caller: EtcdCaller
 
@@ -58,9 +59,18 @@ final class EtcdStoreBackup: EtcdBackup {
 
     /// It may take a while, so it must not run on the node's loop.
     private func makeWriter() throws(RaftError) -> any SnapshotWriter {
-        try SavedSnapshot.write(label: nil, revocations: store.revocations()) { [output] bytes in
+        try SavedSnapshot.write(label: nil, revocations: store.revocations()) { [output, writtenCount] bytes in
             output.withLock { $0 += bytes }
+            writtenCount.withLock { $0 += bytes.count }
         }
+    }
+
+    /// The writer's own label would take the place of the hash that etcd's clients expect.
+    private func appendLabel(to manifest: SnapshotManifest) {
+        guard manifest.configuration.policy.version >= .labelsBeforeHash else { return }
+        let label = BackupLabel(time: WallClock.nanoseconds / 1_000_000_000, cluster: store.node.status.cluster)
+        let bytes = label.bytesBeforeHash(after: writtenCount.withLock { $0 })
+        output.withLock { $0 += bytes }
     }
 
     private func read(_ id: SnapshotID, at offset: UInt64, _ begun: (any SnapshotWriter)?, _ answer: @escaping Answer) {
@@ -72,7 +82,10 @@ final class EtcdStoreBackup: EtcdBackup {
                 let writer = try begun ?? makeWriter()
                 try writer.write(piece.bytes[...])
                 let isLast = piece.end >= piece.manifest.byteCount || piece.bytes.isEmpty
-                if isLast { try writer.commit(piece.manifest) }
+                if isLast {
+                    try writer.commit(piece.manifest)
+                    appendLabel(to: piece.manifest)
+                }
                 phase.withLock { $0 = isLast ? .complete : .reading(id, offset: piece.end, writer) }
                 let bytes = output.withLock { output in
                     defer { output = [] }

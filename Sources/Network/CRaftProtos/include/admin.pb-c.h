@@ -204,10 +204,14 @@ struct  Raft__Admin__V1__Policy
    */
   uint64_t standby_delay;
   protobuf_c_boolean standbys_paused;
+  /*
+   * The durable_zones from before a restore or a recovery, until the members span that many zones again; otherwise 0.
+   */
+  uint32_t dormant_zones;
 };
 #define RAFT__ADMIN__V1__POLICY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__policy__descriptor) \
-    , 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0 }
+    , 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*
@@ -578,17 +582,13 @@ struct  Raft__Admin__V1__Safeguards
    */
   char *backups;
   /*
-   * The highest --attempt of the restores that have led to this generation.
-   */
-  uint32_t attempt;
-  /*
    * Like revocations, but with those that none of its lists names any more.
    */
   char *all_revocations;
 };
 #define RAFT__ADMIN__V1__SAFEGUARDS__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__safeguards__descriptor) \
-    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string }
+    , 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 /*

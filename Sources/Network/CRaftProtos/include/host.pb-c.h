@@ -174,10 +174,14 @@ struct  Raft__Host__V1__Beat
    */
   uint64_t generation;
   /*
-   * The generations whose hosts must stop; for generation 0, the ids of their directories.
+   * As in raft.peer.v1.Generation. Hosts of generation 0 are named by their service, and by their directories.
    */
   size_t n_superseded;
   uint64_t *superseded;
+  /*
+   * The identity that the hosts of generation 0 share; 0 until it is known, and from 0.8.0.
+   */
+  uint64_t service;
   /*
    * As in raft.peer.v1.Generation.
    */
@@ -218,7 +222,7 @@ struct  Raft__Host__V1__Beat
 };
 #define RAFT__HOST__V1__BEAT__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__beat__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0 }
 
 
 struct  Raft__Host__V1__Close

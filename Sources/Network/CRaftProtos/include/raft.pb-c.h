@@ -143,11 +143,11 @@ struct  Raft__Peer__V1__Generation
   ProtobufCMessage base;
   uint64_t id;
   /*
-   * Of two generations that supersede the same one, the higher attempt wins. At least 1.
+   * Of two generations that supersede the same one, the higher attempt wins, unless both have a time. At least 1.
    */
   uint32_t attempt;
   /*
-   * The generations whose members must stop.
+   * The record of its time, as in the frame `settings`, and the generations whose members must stop.
    */
   size_t n_superseded;
   uint64_t *superseded;

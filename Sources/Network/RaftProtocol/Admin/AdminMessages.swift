@@ -120,6 +120,8 @@ private struct PolicyMessage: MappedMessage {
         }
         field(&policy.preferredZone, &message.preferred_zone)
         policy.durableZones = max(field.clamped(policy.durableZones, &message.durable_zones), 1)
+        let dormantZones = field.clamped(policy.dormantZones ?? 0, &message.dormant_zones)
+        policy.dormantZones = dormantZones > 1 ? dormantZones : nil
         policy.version.map(&message.version, field)
         field(&policy.applicationVersion, &message.application_version)
         leaseWindow = field.nanoseconds(leaseWindow, &message.lease_window)

@@ -8,7 +8,6 @@ package struct Safeguards: Hashable, MappedMessage {
 
     /// Nil on an empty node.
     package var generation: UInt64?
-    package var attempt: UInt32 = 0
     package var authorities = "", revocations = "", identities = "", audit = ""
     /// With the revocations that none of its lists names any more.
     package var allRevocations: String?
@@ -21,7 +20,6 @@ package struct Safeguards: Hashable, MappedMessage {
     package mutating func map(_ message: inout Raft__Admin__V1__Safeguards, _ field: FieldMapper) {
         let id: UInt64 = field.value(generation ?? 0, &message.generation)
         generation = field.value(generation != nil, &message.has_generation) ? id : nil
-        field(&attempt, &message.attempt)
         field(&authorities, &message.authorities)
         field(&revocations, &message.revocations)
         field(&allRevocations, &message.all_revocations)

@@ -49,11 +49,11 @@ extension ClusterGeneration {
         guard let message = message?.pointee else { return nil }
         let superseded = UnsafeBufferPointer(start: message.superseded, count: message.n_superseded)
         // 0 stands for a generation that is not known, and must not stop an empty node.
-        self.init(id: message.id, attempt: max(message.attempt, 1), superseded: superseded.filter { $0 != 0 })
+        self.init(id: message.id, records: superseded.filter { $0 != 0 }, attempt: UInt64(message.attempt))
     }
 
     func fields(in arena: borrowing MessageArena) -> UnsafeMutablePointer<Raft__Peer__V1__Generation> {
-        let named = Array(superseded.prefix(Succession.maximumNamedCount))
+        let named = Array(recordsAfterAttempt.prefix(Succession.maximumNamedCount))
         var message = Raft__Peer__V1__Generation()
         raft__peer__v1__generation__init(&message)
         message.id = id

@@ -5,7 +5,7 @@ internal import Raft
 enum SupersededList {
     /// Nil if there are none.
     static func of(_ receiver: any PeerReceiver) -> ClusterGeneration? {
-        guard let own = receiver.peerHooks?.generation(), !own.superseded.isEmpty else { return nil }
+        guard let own = receiver.peerHooks?.generation(), !own.records.isEmpty else { return nil }
         return own
     }
 

@@ -10,12 +10,14 @@ internal import Raft
 ///     client  u8 kind (0 any, 1 production, 2 drill) · optionally the server's bytes for the latest generation that
 ///             the client has met
 ///
-/// If the upper half of a record is 0xffffa77e, its lower half is the number of the restore's `--attempt`; without such
-/// a record, that number is 1. The other records are the ids of superseded generations. A drill has 0xd111d11 in the
-/// low 28 bits of its id.
+/// If the upper half of a record is 0xffffa77e, its lower half is the attempt; without such a record, that is 1. If the
+/// upper 21 bits are 0x1ffff3, the next bit says that the generation is pending, and the low 42 bits are its time in
+/// milliseconds since 1970, or 0 for none. The other records are the ids of superseded generations. A drill has 0xd111d11
+/// in the low 28 bits of its id.
 ///
-/// Generation A supersedes generation B if it lists the id of B. It also does if it has the higher attempt, both list a
-/// common id, and B does not list A.
+/// Generation A supersedes generation B if it lists the id of B. Otherwise it does not if B lists A, or if one is pending.
+/// If both have a time, A must have the greater pair of time and id, the ids must differ, and neither may be a drill. If
+/// not, A must have the higher attempt, and both must list a common id.
 struct GenerationDemand: Hashable {
     enum Kind: UInt8 { case any, production, drill }
 

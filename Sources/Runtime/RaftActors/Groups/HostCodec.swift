@@ -101,7 +101,8 @@ enum HostCodec {
         body.service_version = beat.serviceVersion ?? 0
         body.memory_level = beat.memoryLevel?.rawValue ?? 0
         body.attempt = beat.generation.attempt
-        (body.superseded, body.n_superseded) = list(beat.generation.superseded, in: arena)
+        (body.superseded, body.n_superseded) = list(beat.generation.shared.recordsAfterAttempt, in: arena)
+        body.service = beat.service ?? 0
         return body
     }
 
@@ -261,9 +262,10 @@ enum HostCodec {
                 for (host, time) in zip(numbers(field.reached, field.n_reached), times) {
                     beat.roundTrips[NodeID(host)] = .microseconds(UInt32(clamping: time))
                 }
+                let records = numbers(field.superseded, field.n_superseded)
                 beat.generation = HostGeneration(
-                    id: field.generation, attempt: max(field.attempt, 1),
-                    superseded: numbers(field.superseded, field.n_superseded))
+                    ClusterGeneration(id: field.generation, records: records, attempt: UInt64(field.attempt)))
+                beat.service = field.service == 0 ? nil : field.service
                 if field.disk != 0 {
                     beat.disk = DiskState(
                         id: field.disk, run: field.run, openedAt: field.opened_at, position: field.position)

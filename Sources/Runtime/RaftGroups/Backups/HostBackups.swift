@@ -22,9 +22,11 @@ struct HostBackups<Machine: StateMachine>: HostPart {
             if peer.beat?.disk != nil { survey.coordinator = min(survey.coordinator, peer.id) }
         }
         survey.roll = roll
-        let disks = [context.disk.rawValue] + directory.metDisks
+        let service = context.service.map { [$0] } ?? []
+        // A host of 0.8.0 knows only its directory.
+        let disks = ([context.disk.rawValue] + directory.metDisks).filter { !service.contains($0) }
         let generation = context.generation
-        survey.lineage = generation.id == 0 ? disks.sorted() : generation.stored
+        survey.lineage = generation.id == 0 ? service + disks.sorted() : generation.stored
         return survey
     }
 

@@ -16,15 +16,12 @@ package struct HostRestore {
         (self.backup, self.cluster, self.hosts) = (backup, cluster, hosts)
         (self.attempt, indexFloor) = (attempt, succession.indexFloor)
         let named = succession.others.sorted() + (succession.supersedesSource ? backup.lineage : [])
-        let records = ClusterGeneration(id: 0, records: named, attempt: attempt).records
+        var next = succession.successor(inheriting: named, attempt: attempt, isPending: hosts.voters.count > 1)
         var origin = backup.file.manifest.encoded + Array(cluster.utf8) + [0] + hosts.encoded
-        for number in [attempt, indexFloor] + records { origin.put(number) }
-        let hash = origin.reduce(UInt64.zero) { mixed, byte in
-            var step = RandomSource(seed: mixed ^ UInt64(byte))
-            return step.next()
-        }
+        for number in [attempt, indexFloor] + next.sharedRecords { origin.put(number) }
         let rank = min((backup.file.manifest.bootstrap ?? 0) >> 48 + min(max(attempt, 1), 100), 0x7FFF)
-        generation = HostGeneration(id: succession.generation(from: rank << 48 | hash >> 16), records: records)
+        next.id = HostGeneration.id(rank: rank, origin: origin, isDrill: succession.isDrill)
+        generation = HostGeneration(next)
     }
 
     /// Returns the number of groups that the host has got.

@@ -5,7 +5,7 @@ internal import RaftStorage
 /// The actor that remembers the other hosts across restarts, and which of them are retired.
 ///
 /// It also notices a host that must not take part, which may be this one: a host that has started from an old copy of its
-/// data directory, or one that a restore has superseded.
+/// data directory, or one that a restore has superseded. After a restore, it waits for the ``FirstMeeting``.
 actor HostDirectory<Machine: StateMachine>: HostActor {
     enum Message: Sendable {
         case start(onSuperseded: (@Sendable (NodeID) -> Void)?)
@@ -69,7 +69,7 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
     /// Takes a beat, and returns false if its host runs on an old copy of its directory.
     nonisolated func admit(_ beat: HostBeat, from host: NodeID) -> Bool { onLoop { $0.heard(beat, from: host) } }
 
-    /// Hears of a host of another generation, and returns true if this one has joined that.
+    /// Hears of a host of another generation, and returns true if this one has changed its own.
     nonisolated func meet(_ other: HostGeneration, on host: NodeID, mayJoin: Bool) -> Bool {
         onLoop { $0.heard(of: other, from: host, mayJoin: mayJoin) }
     }
@@ -88,6 +88,9 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
             }
             metHosts[host] = known
             connections.learn(host, at: known.address)
+        }
+        if context.generation.isPending {
+            for (host, address) in memory.restoredHosts where host != id { connections.learn(host, at: address) }
         }
         connections.beat.disk = DiskState(
             id: context.disk.rawValue, run: context.drawID(), openedAt: log.openedAt.rawValue,
@@ -109,6 +112,7 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
             memory[host: peer.id] = metHosts[peer.id]
         }
         noteVersions()
+        if context.service == nil, !replicas.all.isEmpty { note(service: context.disk.rawValue) }
         passOnRetirements()
         if phase.isStarted, connections.beatCount % Self.beatsPerRetirement == 0 { forgetRetiredHosts() }
     }
@@ -124,9 +128,16 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
         let isNew = metHosts[host] == nil || known.first?.run != disks.first?.run
         metHosts[host] = .init(address: beat.address, isListed: connections.listed[host] != nil, disks: disks)
         if isNew { memory[host: host] = metHosts[host] }
+        if let service = beat.service { note(service: service) }
         context.conditions.versions[host] = beat.version
         if settings.layout != nil { context.conditions.serviceVersions[host] = beat.serviceVersion ?? 0 }
         return true
+    }
+
+    private func note(service: UInt64) {
+        guard service < context.service ?? .max, context.generation.id == 0, !phase.isStopping else { return }
+        memory.service = service
+        context.publishService()
     }
 
     /// Stops all replicas for good; even a sole voter may have had others since. The directory then takes a new id, with
@@ -143,9 +154,15 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
 
     private func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool {
         guard !phase.isStopping else { return false }
-        if other.supersedes(context.generation, on: context.disk) {
+        if other.supersedes(context.generation, named: names) {
             onSuperseded.take()?(host)
             return false
+        }
+        if let meeting = context.firstMeeting {
+            guard let generation = meeting.outcome else { return false }
+            logger.notice("all hosts of the restore run, and begin generation \(String(generation.id, radix: 16))")
+            adopt(generation)
+            return true
         }
         guard mayJoin, other.id > context.generation.id, !replicas.hasChanges, !memory.isFounding,
             replicas.knownNames.isEmpty
@@ -153,10 +170,22 @@ actor HostDirectory<Machine: StateMachine>: HostActor {
             return false
         }
         logger.notice("this empty host joins generation \(String(other.id, radix: 16)) of host \(host)")
-        // The note precedes the records of every replica in the log.
-        memory.generation = other
-        context.publishGeneration()
+        adopt(other)
         return true
+    }
+
+    /// The note precedes every later record of a replica in the log.
+    private func adopt(_ generation: HostGeneration) {
+        memory.generation = generation
+        context.publishGeneration()
+    }
+
+    /// What a restore may call this host, if that was never restored. An empty host may join the restored ones instead.
+    private var names: [UInt64] {
+        let own = [context.disk.rawValue]
+        guard !replicas.knownNames.isEmpty else { return own }
+        // A backup of 0.8.0 names only directories.
+        return own + (context.service.map { [$0] } ?? []) + metHosts.values.flatMap(\.disks).map(\.id)
     }
 
     // MARK: Retiring and forgetting hosts

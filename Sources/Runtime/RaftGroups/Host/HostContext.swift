@@ -33,6 +33,7 @@ final class HostContext: @unchecked Sendable {
     private var random: RandomSource
     private let publishedDisk: Locked<Incarnation>
     private let publishedGeneration = Locked(HostGeneration())
+    private let publishedService = Locked<UInt64?>(nil)
 
     init(
         _ settings: HostConfiguration, template: Configuration, hosts: [NodeID: String], directory: DataDirectory,
@@ -73,6 +74,7 @@ final class HostContext: @unchecked Sendable {
         try log.open(events)
         memory.load()
         publishGeneration()
+        publishService()
         publishDisk()
         adoptAddressesOfDrill()
     }
@@ -94,6 +96,15 @@ final class HostContext: @unchecked Sendable {
     /// The id of the data directory. It decides with which incarnations this host founds groups.
     var disk: Incarnation { publishedDisk.withLock { $0 } }
     var generation: HostGeneration { publishedGeneration.withLock { $0 } }
+    /// See ``HostBeat/service``.
+    var service: UInt64? { publishedService.withLock { $0 } }
+
+    /// Call it after ``HostMemory/service`` has changed.
+    func publishService() {
+        let service = memory.service
+        connections.beat.service = service
+        publishedService.withLock { $0 = service }
+    }
 
     /// Call it after ``HostMemory/disk`` has changed.
     func publishDisk() {
@@ -106,7 +117,19 @@ final class HostContext: @unchecked Sendable {
         let generation = memory.generation
         let awaitsDrill = connections.joinsDrill && generation.id == 0 && log.contents.replicas.isEmpty
         connections.beat.generation = awaitsDrill ? .awaitingDrill : generation
+        conditions.awaitsRestoredHosts = generation.isPending
         publishedGeneration.withLock { $0 = generation }
+    }
+
+    /// How far the hosts of a restore have gathered; nil unless this host waits for them.
+    var firstMeeting: FirstMeeting? {
+        let own = generation
+        guard own.isPending else { return nil }
+        var present = connections.foreignBeats.compactMapValues { beat in
+            beat.disk.map { FirstMeeting.Host(disk: $0.id, generation: beat.generation) }
+        }
+        present[id] = FirstMeeting.Host(disk: disk.rawValue, generation: own)
+        return FirstMeeting(own: own, listed: memory.restoredHosts.keys.sorted(), present: present)
     }
 
     func drawSeed() -> UInt64 { random.next() }

@@ -18,6 +18,9 @@ internal import RaftStorage
 ///     retired ID              the directory id of another host that is retired; kept until that host reports its
 ///                             retirement itself
 ///     restored                the generation of restored hosts, and the ids that it supersedes
+///     pending                 the id with which several hosts were restored, this host's time or 0, and their ids; their
+///                             addresses, one in each line. It counts until `restored` has another id
+///     service                 the identity that hosts share which were never restored
 ///     saved NAME              1 for a group of other hosts that was in this host's last backup
 ///     drill ID                1; the address of that host in the restore of a drill
 ///     roll                    the hosts at the last backup for which all of them answered
@@ -187,9 +190,28 @@ final class HostMemory {
     var generation: HostGeneration {
         get {
             let numbers = read("restored")?.numbers ?? [0]
-            return HostGeneration(id: numbers[0], records: Array(numbers.dropFirst()))
+            var generation = HostGeneration(id: numbers[0], records: Array(numbers.dropFirst()))
+            // A directory that 0.8.0 has run has met hosts without a first meeting.
+            if let pending = read("pending", count: 2)?.numbers, pending[0] == generation.id, hosts.isEmpty {
+                generation.isPending = true
+                generation.time = pending[1] == 0 ? nil : pending[1]
+            }
+            return generation
         }
         set { write("restored", newValue.stored) }
+    }
+
+    /// The hosts of a restore of several, with their addresses.
+    var restoredHosts: [NodeID: String] {
+        guard let (numbers, rest) = read("pending", count: 2) else { return [:] }
+        let addresses = rest.split(separator: 10).map { String(decoding: $0, as: UTF8.self) }
+        return Dictionary(zip(numbers.dropFirst(2).map { NodeID($0) }, addresses)) { $1 }
+    }
+
+    /// See ``HostBeat/service``.
+    var service: UInt64? {
+        get { read("service")?.numbers[0] }
+        set { write("service", newValue.map { [$0] } ?? []) }
     }
 
     /// Whether a group of which this host has no replica was in its last backup.
@@ -210,6 +232,10 @@ final class HostMemory {
     {
         var notes: [String: [UInt8]] = ["format": [4], "roll": note(hosts.voters.map(\.rawValue))]
         notes["restored"] = note(generation.stored)
+        if generation.isPending {
+            let numbers = [generation.id, generation.time ?? 0] + hosts.members.map(\.id.rawValue)
+            notes["pending"] = note(numbers) + hosts.members.flatMap { $0.address.utf8 + [10] }
+        }
         for name in saved { notes["saved \(name)"] = note([1]) }
         if generation.isDrill {
             for host in hosts.members { notes["drill \(host.id)"] = note([1]) + Array(host.address.utf8) }

@@ -84,6 +84,7 @@ actor ElectionScheduler<Machine: StateMachine>: HostActor {
 
     /// Also begins to call the voters that this host does not know yet.
     private func reachesMajority(of configuration: ClusterConfiguration) -> Bool {
+        guard !context.conditions.awaitsRestoredHosts else { return false }
         func isReached(_ voter: NodeID) -> Bool {
             if voter == id || connections.peers[voter]?.isReachable == true { return true }
             if let address = configuration.address(of: voter) { connections.learn(voter, at: address) }

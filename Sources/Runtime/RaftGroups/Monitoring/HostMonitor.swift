@@ -112,6 +112,10 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
     /// What is wrong with this host as a whole.
     private var problem: String? {
         if connections.beat.isStalled { return "its log completes no write; its disk hangs or is full" }
+        if let meeting = context.firstMeeting {
+            return
+                "it was restored, and waits for the hosts \(meeting.missing); restore them with the same file and options, and start them. To begin without them, restore all others again with another --members. To join hosts that already serve, start this one empty with --join"
+        }
         let present = connections.sortedPeers.filter { $0.isReachable || connections.isCalled(by: $0.id) }
         let oneWay = present.filter { context.hasLasted($0.oneWayCount, context.patience) }
         // Otherwise the fault is probably theirs, and one such host must not make all others look unhealthy.

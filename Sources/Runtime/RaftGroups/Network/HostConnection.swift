@@ -24,8 +24,9 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
     var isSilent = false
     /// Whether messages from the other host are dropped.
     var isIgnored = false
-    /// Whether the other host is of another generation. The connection then stays silent.
-    var isForeign = false
+    /// The first beat of the other host, if that is of another generation or this one's is pending. The connection then stays
+    /// silent.
+    var foreignBeat: HostBeat?
     /// The links that this host has opened on a connection that it has dialled, or else the other host's.
     @exclusivity(unchecked) var links: [UInt64: Link] = [:]
 
@@ -126,7 +127,7 @@ final class HostConnection: HostListener, Activated, @unchecked Sendable {
     }
 
     func received(_ messages: [HostMessage], isBulk: Bool) {
-        guard !isEnded, !isForeign else { return }
+        guard !isEnded, foreignBeat == nil else { return }
         (heardAt, heardAtBeat, isSilent) = (loop.now, connections.beatCount, false)
         for (position, message) in messages.enumerated() where !isEnded && !isIgnored {
             guard case .credit(let count) = message else {

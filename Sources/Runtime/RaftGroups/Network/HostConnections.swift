@@ -16,7 +16,7 @@ protocol HostConnectionsOwner: AnyObject {
     func met(_ hello: Hello, on transport: ReplicaTransport)
     /// Takes a beat, and returns false if its host runs on an old copy of its directory.
     func heard(_ beat: HostBeat, from host: NodeID) -> Bool
-    /// Hears of a host of another generation, and returns true if this one has joined that.
+    /// Hears of a host of another generation, and returns true if this one has changed its own.
     ///
     /// - Parameter mayJoin: whether the operator has named that host, or none, and has allowed it if that is of a drill.
     func heard(of other: HostGeneration, from host: NodeID, mayJoin: Bool) -> Bool
@@ -219,6 +219,15 @@ final class HostConnections: @unchecked Sendable {
     }
 
     func isCalled(by host: NodeID) -> Bool { accepted.contains { $0.host == host && !$0.isSilent } }
+
+    /// The first beats of the connected hosts with which this one does not talk.
+    var foreignBeats: [NodeID: HostBeat] {
+        var beats: [NodeID: HostBeat] = [:]
+        for connection in sortedPeers.compactMap(\.connection) + accepted {
+            if let beat = connection.foreignBeat { beats[connection.host] = beat }
+        }
+        return beats
+    }
 
     /// Stops calling a host, until it calls or a group needs it.
     func forget(_ host: NodeID) {
@@ -457,7 +466,9 @@ final class HostConnections: @unchecked Sendable {
             if end.kind == .groupDeleted { owner?.heardDeleted(link.transport) }
             if end.kind == .superseded, connection.isDialled { owner?.heardSuperseded(link.transport) }
         case (.beat(let theirs), _):
-            guard theirs.generation.id == beat.generation.id else { return meet(theirs.generation, on: connection) }
+            guard theirs.generation.id == beat.generation.id, !beat.generation.isPending else {
+                return meet(theirs, on: connection)
+            }
             guard owner?.heard(theirs, from: connection.host) != false else {
                 var verdict = beat
                 verdict.outdatedRun = theirs.disk?.run ?? 0
@@ -482,11 +493,13 @@ final class HostConnections: @unchecked Sendable {
     }
 
     /// A beat is the first message in each direction, so nothing else of another generation is ever heard.
-    private func meet(_ generation: HostGeneration, on connection: HostConnection) {
+    private func meet(_ theirs: HostBeat, on connection: HostConnection) {
+        let generation = theirs.generation
+        connection.foreignBeat = theirs
         // Anybody may call, such as a restored copy that lists the hosts of production.
         let isNamed = listed.keys.allSatisfy { $0 == me } || connection.isDialled && listed[connection.host] != nil
         let isOfWantedKind = generation.isDrill ? joinsDrill : !beat.generation.isDrill
-        let mayJoin = isNamed && isOfWantedKind
+        let mayJoin = isNamed && isOfWantedKind && !generation.isPending
         guard owner?.heard(of: generation, from: connection.host, mayJoin: mayJoin) != true else {
             for connection in sortedPeers.compactMap(\.connection) + accepted {
                 connection.close("host \(me) has joined restored hosts")
@@ -495,7 +508,7 @@ final class HostConnections: @unchecked Sendable {
         }
         let reason = beat.generation.refusal(of: generation.id, on: connection.host)
         if !connection.isDialled { connection.send(.beat(beat)) }
-        (connection.isForeign, connection.isIgnored, connection.isSilent) = (true, true, true)
+        (connection.isIgnored, connection.isSilent) = (true, true)
         if connection.isDialled { peers[connection.host]?.failure = reason }
         // Later, because an empty host joins this generation and closes the connection.
         let pause = timing.electionTimeout.upperBound

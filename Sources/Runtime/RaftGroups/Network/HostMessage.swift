@@ -50,6 +50,11 @@ package struct HostBeat: Hashable, Sendable {
     /// The size of its ``GroupLayout``; 0 without one.
     package var groupCount = 0
     package var generation = HostGeneration()
+    /// The identity of hosts that were never restored, by which a restore supersedes them. Nil until it is known, and from 0.8.0.
+    ///
+    /// A host that has replicas and no identity proposes the id of its directory, and every host keeps the lowest that it hears.
+    /// A host that is added or replaced hears one before it gets replicas, so it changes nothing.
+    package var service: UInt64?
     /// Whether an operator has told it to give up all its replicas.
     package var isRetired = false
     /// How many names of deleted groups it knows; see ``GroupRequest/listDeleted(from:)``.

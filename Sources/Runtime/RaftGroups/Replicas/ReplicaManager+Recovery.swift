@@ -62,7 +62,6 @@ extension ReplicaManager {
         logger.warning(
             "group \(name) is recovered through entry \(plan.survivor.last), without the hosts \(plan.lost.map(\.id))"
         )
-        if let warning = plan.copiesWarning { logger.warning("group \(name): \(warning)") }
         install(Replica(name, plan.incarnation, founding: nil, connections), done)
     }
 }

@@ -20,7 +20,6 @@ extension SharedServices {
         guards.allRevocations = known.totalDigest
         guards.identities = SetDigest.text(of: routes.main.identityRules)
         guards.audit = settings.audit == nil ? "off" : "on"
-        guards.attempt = server.generation?.attempt ?? 0
         guards.backups = isWitness ? nil : settings.backup?.summary ?? Safeguards.noBackups
         return guards
     }

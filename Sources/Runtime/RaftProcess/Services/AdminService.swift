@@ -42,7 +42,8 @@ package struct AdminService<Machine: StateMachine>: Sendable {
             )
             status.programVersion = node.settings.applicationVersion
             status.application = own.application?()
-            status.safeguards = shared.safeguards(generation: node.clusterGenerationID, isWitness: isWitness)
+            let generation = node.clusterGenerationID == nil ? nil : node.generation.id
+            status.safeguards = shared.safeguards(generation: generation, isWitness: isWitness)
             shared.answer(call, with: status, access: own.access)
         }
         // Members forward it for clients of etcd, which do not look for the leader.

@@ -38,7 +38,6 @@ struct RecoverView {
         if uncertainCount > 0 {
             rows.append(("may appear", "writes in these \(uncertainCount) entries that were never acknowledged"))
         }
-        if let warning = plan.copiesWarning { rows.append(("copies", warning)) }
         let lost = plan.lost.map { "node \($0.id) (\(Self.life($0.incarnation)))" }
         let ended = (Succession.isDrill(plan.mark) ? [] : lost) + ["node \(survivor.node) in \(data)"]
         if !isDrill { rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data")) }

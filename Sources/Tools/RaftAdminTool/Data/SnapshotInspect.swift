@@ -77,7 +77,7 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                 rows: [
                     ["date", Self.date(label?.time, of: file)], ["through", "\(manifest.last)"],
                     ["cluster", label?.cluster ?? "not recorded"],
-                    ["generation", manifest.bootstrap.map(SafeguardView.text(ofGeneration:)) ?? "not recorded"],
+                    ["generation", manifest.generationID.map(SafeguardView.text(ofGeneration:)) ?? "not recorded"],
                     ["members", "\(manifest.configuration)"],
                 ]
                     + (contents ?? [["bytes", "\(manifest.byteCount), of a program's own state machine"]]))
@@ -187,7 +187,7 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
                             ])
                         })),
                 .init("leaseMilliseconds", .number(configuration.leaseWindow.map(\.milliseconds))),
-                .init("generation", SafeguardView.json(ofGeneration: manifest.bootstrap)),
+                .init("generation", SafeguardView.json(ofGeneration: manifest.generationID)),
             ]
     }
 }

@@ -7,13 +7,14 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             commandName: "restore",
             abstract: "Create a new cluster from a saved snapshot, one member at a time.",
             discussion: """
+                Say what the restore is for: --supersede replaces the original cluster, and --drill leaves it alone.
+
                 Run this once for each member, with the same file, name, members and options. Then start each member with `raft \
-                serve`, without --bootstrap and --join, or with the program whose state it is. The new cluster has the state and client sessions of the file, the \
-                members of the list, and its own cluster generation id. Members with another generation id refuse each other: \
-                those restored from another file or list, and those of the original cluster. If the original cluster is still \
-                running, give the new one another name, so that clients cannot confuse them. Revisions, sessions and leases \
-                that clients got from the original cluster after the file was saved are invalid in the new one, and are \
-                never mistaken for others.
+                serve`, without --bootstrap and --join, or with the program whose state it is. They begin once all of them run. \
+                The new cluster has the state and client sessions of the file, the members of the list, and its own \
+                generation. Members of different generations refuse each other, and of two restores that meet, the earlier \
+                one stops. Revisions, sessions and leases that clients got from the original cluster after the file was saved \
+                are invalid in the new one.
 
                 A regular backup of hosts holds all their groups. Name the new hosts in --members, and run this once for each.
 
@@ -43,17 +44,29 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             "The members of the new cluster, the same on each: 1=host:port,2=host:port,…", valueName: "list"))
     var members: String
 
-    @Option(
-        help: ArgumentHelp(
-            "A number that must be the same on each member. If the cluster was restored or recovered after the backup was made, give a higher one than ever before; `raft status` shows the last. --supersede then stops the earlier attempts too, and their revisions, sessions and leases are invalid.",
-            valueName: "n"))
-    var attempt: UInt64 = 1
-
-    @Flag(help: "Make the members of the original cluster stop when they meet the new one. Never use it for a drill.")
+    @Flag(
+        help:
+            "Replace the original cluster: its members, and those of earlier restores, stop when they meet the new one."
+    )
     var supersede = false
 
     @Flag(help: "Restore for practice or to read the data: the new cluster stops nobody, and makes no regular backups.")
     var drill = false
+
+    @Option(help: ArgumentHelp("Accept a backup of this cluster, although --cluster names another.", valueName: "name"))
+    var fromCluster: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Accept this number of hosts in --members, although the groups of the backup have more voters.",
+            valueName: "n"))
+    var hostCount: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "Another number gives the new cluster other log indexes than a restore with the same file and members. The same on each member.",
+            valueName: "n"))
+    var attempt: UInt64 = 1
 
     @OptionGroup var generation: SuccessionOptions
 
@@ -63,25 +76,46 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         if drill, supersede || !generation.supersedeGeneration.isEmpty {
             throw ValidationError("--drill stops no generation; leave out --drill, or the options that supersede")
         }
+        guard drill || supersede else {
+            throw ValidationError(
+                "say what this restore is for: --supersede replaces the original cluster, whose members then stop; --drill is for practice or to read the data, and stops nobody"
+            )
+        }
     }
 
-    /// - Parameter zoneCount: In how many zones the writes of the original needed copies.
-    private func warn(of backup: BackupFile, zoneCount: Int) {
-        if let warning = RecoveryPlan.warning(aboutCopiesIn: zoneCount) { Console.error(warning) }
+    /// A drill replaces nothing, so it may have any name.
+    private func checkCluster(of backup: BackupFile) throws(Failure) {
+        guard let label = try? SavedSnapshot(backup.path).label, let name = label.cluster else { return }
+        guard label.isForeign(to: fromCluster ?? cluster), !drill || fromCluster != nil else { return }
+        throw Failure(
+            .refused,
+            "\(backup.name) is a backup of cluster \(name), not \(fromCluster ?? cluster). Nothing was written. If it is the right file, give --from-cluster \(name)"
+        )
+    }
+
+    /// Hosts that are each restored alone would be so many services.
+    private func checkCount(of hosts: ClusterConfiguration, for backup: HostBackup) throws(Failure) {
+        let count = hosts.voters.count
+        if let hostCount, hostCount != count {
+            throw Failure(.usage, "--host-count \(hostCount), but --members names \(count); correct one of them")
+        }
+        guard count < backup.maximumVoterCount, hostCount == nil, !drill else { return }
+        throw Failure(
+            .refused,
+            "--members names \(count) of the \(backup.maximumVoterCount) hosts that a group of this backup needs. Nothing was written. Name all new hosts, with the same list on each; to begin with fewer, give --host-count \(count)"
+        )
+    }
+
+    private func warn(of backup: BackupFile) {
         if (try? SavedSnapshot(backup.path).revocations())?.isEmpty == true {
             Console.error(
                 "\(backup.name) holds no revocations. If you have revoked certificates, run `raft cert revoke --context .` with the newest crl.pem before clients connect"
             )
         }
-        if !drill, let label = try? SavedSnapshot(backup.path).label, label.isForeign(to: cluster) {
-            Console.error(
-                "\(backup.name) is a backup of cluster \(label.cluster ?? ""), not \(cluster). If it is the wrong file, remove \(data) and start nothing. The new cluster cannot stop one of another name"
-            )
-        }
-        guard !drill, !supersede, generation.supersedeGeneration.isEmpty else { return }
-        Console.error(
-            "the original cluster keeps serving if it runs, and this one makes backups wherever its settings say. To replace the original, restore with --supersede; to practise, with --drill"
-        )
+    }
+
+    private static func note(isPending: Bool) -> String {
+        isPending ? "\nthe id changes once, when all of them run" : ""
     }
 
     func run() throws {
@@ -90,6 +124,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             throw Failure(.usage, "--members does not name node \(id), which is this node; it names \(members)")
         }
         let backup = try BackupFile(file, besides: data)
+        try checkCluster(of: backup)
         if let hosts = try backup.ofHosts() { return try restore(hosts, from: backup, on: members) }
         let path = backup.path
         var generator = SystemRandomNumberGenerator()
@@ -101,7 +136,8 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
             isKeyValue = try Server.isKeyValue(SavedSnapshot(path).reader)
             let restore = try OfflineRestore(
                 path, cluster: cluster, node: NodeID(id), members: members, attempt: attempt,
-                succession: generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: isKeyValue),
+                succession: generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: isKeyValue)
+                    .now(),
                 using: &generator)
             plan = restore.plan
             let show = { @Sendable (step: OfflineRestore.Progress) in
@@ -129,18 +165,19 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         try Console.out(
             """
             node \(id) of cluster \(cluster) is restored in \(data), through entry \(plan.source.last) (\(plan.source.byteCount) bytes)
-            cluster generation id \(mark), which must be the same on each member: \(members)
+            cluster generation id \(mark), which must be the same on each member: \(members)\(Self.note(isPending: plan.configuration.generation().isPending))
             it supersedes \(plan.configuration.successionText)\(permissions)
             When all members are restored, start this one: \(start)
 
             """, orExitWith: .unwritten)
-        warn(of: backup, zoneCount: plan.source.configuration.policy.durableZones)
+        warn(of: backup)
     }
 
     private func restore(_ backup: HostBackup, from file: BackupFile, on hosts: ClusterConfiguration) throws {
+        try checkCount(of: hosts, for: backup)
         let restore = HostRestore(
             backup, cluster: cluster, hosts: hosts, attempt: attempt,
-            generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: false))
+            generation.succession(supersedesSource: supersede, isDrill: drill, isKeyValue: false).now())
         var generator = SystemRandomNumberGenerator()
         let count: Int
         do { count = try restore.apply(for: NodeID(id), into: data, using: &generator) } catch {
@@ -153,12 +190,11 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         try Console.out(
             """
             host \(id) of cluster \(cluster) is restored in \(data), with \(count) of \(backup.groups.count) groups
-            cluster generation id \(String(restore.generation.id, radix: 16)), which must be the same on each host: \(hosts)
+            cluster generation id \(String(restore.generation.id, radix: 16)), which must be the same on each host: \(hosts)\(Self.note(isPending: restore.generation.isPending))
             \(fate)
             When all hosts are restored, run your program on \(data), with these hosts
 
             """, orExitWith: .unwritten)
-        let zoneCounts = backup.groups.map { $0.snapshot.manifest.configuration.policy.durableZones }
-        warn(of: file, zoneCount: zoneCounts.max() ?? 1)
+        warn(of: file)
     }
 }

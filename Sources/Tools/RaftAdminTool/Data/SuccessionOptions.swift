@@ -39,10 +39,8 @@ extension ClusterConfiguration {
     /// What happens to earlier generations, for the operator.
     var successionText: String {
         guard !ancestors.isEmpty else { return "no generation: the old cluster keeps serving if it runs" }
-        let generation = generation()
-        let ids = generation.superseded.map { String($0, radix: 16) }.joined(separator: ", ")
-        let attempts = generation.attempt > 1 ? ", and attempts below \(generation.attempt)" : ""
+        let ids = ancestors.map { String($0, radix: 16) }.joined(separator: ", ")
         return
-            "generation \(ids)\(attempts): old members stop when they meet the new cluster; fence those that cannot reach it"
+            "generation \(ids), and earlier restores and recoveries: old members stop when they meet the new cluster; fence those that cannot reach it"
     }
 }

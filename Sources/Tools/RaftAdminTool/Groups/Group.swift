@@ -246,7 +246,6 @@ struct GroupRecover: AsyncParsableCommand {
             .recover(name), at: on.id, options,
             "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"
         )
-        if let warning = table?.warning(aboutCopiesOf: [name]) { Console.error(warning) }
     }
 
     /// Asks only briefly, because lost hosts never answer.

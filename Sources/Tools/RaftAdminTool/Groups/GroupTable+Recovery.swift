@@ -13,14 +13,6 @@ extension GroupTable {
         return running.map { "host \(host) still runs a voter of group \($0.group)" }
     }
 
-    /// What the recovery of these groups does to the copies of their writes; nil if none needs several.
-    func warning(aboutCopiesOf names: [String]) -> String? {
-        let recovered = Set(names)
-        let counts = rows.map(\.replica).filter { recovered.contains($0.group) }.map(\.durableZones)
-        guard let warning = RecoveryPlan.warning(aboutCopiesIn: Int(clamping: counts.max() ?? 1)) else { return nil }
-        return warning + (names.count == 1 ? " and --group \(names[0])" : " and --group NAME or --all-groups")
-    }
-
     /// The host that says it leads a group, if `host` does not reach it.
     func leader(of group: String, cutOffFrom host: NodeID) -> NodeID? {
         guard let row = rows.first(where: { $0.replica.group == group }), let leader = row.leader,

@@ -16,8 +16,6 @@ struct ServiceRecovery {
         let count = try await options.withAdmin(saysWaiting: false) { client, context in
             let table = try await GroupTable(client, context)
             let steps = try Self.steps(without: lost, in: table)
-            // It comes first, because a repetition of an interrupted command no longer finds the old number.
-            if let warning = table.warning(aboutCopiesOf: steps.map(\.name)) { Console.error(warning) }
             let errors = await EachGroup.run(steps.map(\.name)) { position in
                 let step = steps[position]
                 let host = try await Self.recover(step) { host in

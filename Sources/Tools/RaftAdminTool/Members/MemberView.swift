@@ -128,6 +128,9 @@ struct MemberView: Hashable {
         if policy.durableZones > 1 {
             notes.append("a write is acknowledged when it is on disk in \(policy.durableZones) zones")
         }
+        if let count = policy.dormantZones {
+            notes.append("writes need copies in \(count) zones again once the members span that many")
+        }
         if policy.hasStandbySettings || rows.contains(where: \.isStandby) {
             let pause = policy.areStandbysPaused ? ", but standbys are paused" : ""
             notes.append(
@@ -227,6 +230,7 @@ struct MemberView: Hashable {
             .init("cluster", .string(cluster)), .init("leader", .number(leader)),
             .init("entry", .string("\(entry)")),
             .init("changing", .bool(isJoint)), .init("durableZones", .number(UInt64(policy.durableZones))),
+            .init("dormantZones", .number(policy.dormantZones.map { UInt64($0) })),
             .init("preferredZone", .string(policy.preferredZone)),
             .init("leaseMilliseconds", .number(leaseWindow.map(\.milliseconds))),
             .init("mayFail", failureTolerance.map { $0 < 0 ? .null : .number(UInt64($0)) } ?? .null),

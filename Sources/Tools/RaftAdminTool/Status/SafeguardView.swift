@@ -9,8 +9,7 @@ struct SafeguardView {
     var generationLine: String? {
         let ids = Set(members.compactMap(\.safeguards?.generation))
         guard let id = ids.first, ids.count == 1 else { return nil }
-        let attempt = members.compactMap(\.safeguards?.attempt).max() ?? 0
-        return "generation \(Self.text(ofGeneration: id))" + (attempt > 1 ? ", attempt \(attempt)" : "")
+        return "generation \(Self.text(ofGeneration: id))"
     }
 
     /// Says that nobody is set to make regular backups; nil if somebody is, or if only witnesses answer.

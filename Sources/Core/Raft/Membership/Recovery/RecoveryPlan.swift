@@ -133,13 +133,14 @@ package struct RecoveryPlan: Hashable, Sendable {
         self.id = id
         var removed = Self.removed(survivor, others, parent)
         if let succession {
-            removed = removed.filter { !$0.isOfGeneration } + succession.records(after: old, of: survivor.generation)
+            removed =
+                removed.filter { !$0.isOfGeneration } + succession.successor(of: old, survivor.generation).asRemoved
         }
         configuration = try ClusterConfiguration(
             voterSets: [[me]],
             members: [.init(id: me, address: address, incarnation: incarnation, zone: old.zone(of: me))],
             removed: removed.limited(to: ClusterConfiguration.maximumRemovedCount), leaseWindow: old.leaseWindow,
-            policy: old.policy.versions
+            policy: old.policy.inherited
         ).continuing(nil)
     }
 
@@ -173,15 +174,6 @@ package struct RecoveryPlan: Hashable, Sendable {
                 && !survivor.configuration.removed.contains(gone)
         }
     }
-
-    /// What a recovery or a restore says if writes needed copies in `zoneCount` zones; nil for one.
-    package static func warning(aboutCopiesIn zoneCount: Int) -> String? {
-        guard zoneCount > 1 else { return nil }
-        return
-            "writes needed copies in \(zoneCount) zones, and from here on they need only one; once all voters run, set that again with `raft member copies \(zoneCount)`"
-    }
-
-    package var copiesWarning: String? { Self.warning(aboutCopiesIn: survivor.configuration.policy.durableZones) }
 
     /// The term and vote with which the new incarnation begins.
     package var hardState: HardState { HardState(currentTerm: id.term) }

@@ -7,11 +7,11 @@
 /// - Ids that the old cluster created after the snapshot (sessions, revisions, leases) do not exist in the new one.
 /// - The members are those of the list. Each has a vote, and none is bound to an incarnation yet, as after a bootstrap
 ///   (`docs/internals/safety/incarnations.md`). The old cluster's members, removed members, leadership preferences
-///   and leases are forgotten.
+///   and leases are forgotten. Its setting of copies is dormant until the members span enough zones.
 ///
 /// The new cluster has its own generation id (``Hello/bootstrap``), a checksum of the snapshot, the cluster's name and
 /// the members. Members that were restored from another file or with another list therefore refuse each other, and so
-/// do members of the old and the new cluster.
+/// do members of the old and the new cluster. ``ClusterGeneration`` says what tells a repetition apart.
 package struct RestorePlan: Hashable, Sendable {
     /// The manifest of the saved snapshot.
     package let source: SnapshotManifest
@@ -29,8 +29,7 @@ package struct RestorePlan: Hashable, Sendable {
 
     /// Plans a new cluster of `members`. `incarnation` must be random.
     ///
-    /// `attempt` must differ between clusters that are created from the same snapshot with the same name and members,
-    /// so that ids which clients got from one of them are not valid in the next. All members must use the same value.
+    /// Another `attempt` gives other log indexes. All members must use the same value.
     /// - Throws: ``RaftError/Code/invalidConfiguration`` if `node` is not in the list, if a member of the list has no
     ///   vote or is bound to an incarnation, if a witness has built the snapshot, or if there is no index or term after it.
     package init(
@@ -60,9 +59,13 @@ package struct RestorePlan: Hashable, Sendable {
         // The zero separates the name from the members: a name has no zero byte, and a manifest contains its own
         // length.
         var origin = source.encoded + Array(cluster.utf8) + [0] + members.encoded
-        let records = succession.records(after: source.configuration, of: source.bootstrap, attempt: attempt)
+        let generation = succession.successor(
+            of: source.configuration, source.bootstrap, attempt: attempt, hasSeveralMembers: members.voters.count > 1)
+        // A sole member needs nobody's agreement, so a repetition gets indexes of its own too.
+        if members.voters.count == 1, let time = generation.time { origin.put(time) }
         let usual =
-            IndexGap.length(StableHash.fnv(origin), attempt: attempt) + (records.isEmpty ? 0 : IndexGap.ofSuccessor)
+            IndexGap.length(StableHash.fnv(origin), attempt: attempt)
+            + (generation.superseded.isEmpty ? 0 : IndexGap.ofSuccessor)
         let gap = succession.widening(usual, after: source.last)
         guard let id = IndexGap.entry(behind: source.last, term: source.last.term, gap: gap) else {
             throw refuse("no entry can follow entry \(source.last) of the snapshot")
@@ -71,14 +74,13 @@ package struct RestorePlan: Hashable, Sendable {
         self.cluster = cluster
         self.node = node
         self.incarnation = incarnation
-        // What the state holds may need them.
         configuration = try ClusterConfiguration(
             voterSets: members.voterSets, members: members.members,
-            removed: records,
-            policy: source.configuration.policy.versions)
+            removed: generation.asRemoved,
+            policy: source.configuration.policy.inherited)
         self.id = id
         // Include the entry, so that a release which chooses another one creates a different cluster.
-        for number in [id.index.rawValue, succession.revisionFloor] + configuration.ancestorRecords {
+        for number in [id.index.rawValue, succession.revisionFloor] + generation.sharedRecords {
             origin.put(number)
         }
         mark = succession.generation(from: StableHash.fnv(origin))

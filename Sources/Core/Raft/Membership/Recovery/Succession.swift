@@ -14,8 +14,17 @@ package struct Succession: Hashable, Sendable {
 
     /// Whether the new generation is only for practice.
     package var isDrill = false
+    /// When the restore or the recovery takes place, in milliseconds since 1970. Nil for a group on hosts.
+    package var time: UInt64?
 
     package init(supersedesSource: Bool) { self.supersedesSource = supersedesSource }
+
+    /// Returns the same with the time of the wall clock.
+    package func now() -> Succession {
+        var timed = self
+        timed.time = UInt64(clamping: WallClock.nanoseconds / 1_000_000)
+        return timed
+    }
 
     /// Widens a gap after `last`, so that it counts from the floor.
     func widening(_ gap: UInt64, after last: LogID) -> UInt64 {

@@ -77,7 +77,7 @@ package struct Survivor: Hashable, Sendable {
     }
 
     private func hasSuperseded(_ other: Survivor) -> Bool {
-        other.generation.map(configuration.ancestors.contains) == true
+        other.generation.map { configuration.ancestors.contains(other.configuration.generation(id: $0).id) } == true
     }
 
     /// The address of the node, or its last address as far as it knows.

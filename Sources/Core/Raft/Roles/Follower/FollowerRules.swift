@@ -27,7 +27,7 @@ struct FollowerRules: RoleRules {
         // While it hears a leader it waits: that leader has just made it the sole voter, and may not know yet that the
         // change is committed.
         if state.membership.current?.isSoleVoter(state.me) == true, state.leader == nil, state.mayLead,
-            state.mustHonourLeaseUntil == nil
+            state.mustHonourLeaseUntil == nil, state.settings.environment.share?.awaitsRestoredHosts != true
         {
             state.settings.reached(.soleVoterCampaigned)
             return .become(.candidate(isTransfer: false))

@@ -57,7 +57,9 @@ struct SeenGenerations {
         met[endpoint] = generation?.id == 0 ? nil : generation
         guard generation?.id != 0 else { return }
         if generation?.isDrill == true { usesDrill = true } else { hasMetProduction = true }
-        guard let generation, !generation.superseded.isEmpty, latest.map(generation.supersedes) ?? true else { return }
+        guard let generation, !generation.superseded.isEmpty else { return }
+        // No time supersedes a pending generation, so it would stay the latest for ever.
+        if let latest, !latest.isPending, !generation.supersedes(latest) { return }
         latest = generation
     }
 }

@@ -7,6 +7,7 @@ extension LeaderRules {
         guard let configuration = state.membership.current, transfer == nil, !state.isStopping, membershipWork.isIdle,
             state.commitIndex >= openingIndex, state.isConfigurationCommitted, !configuration.isJoint
         else { return }
+        if let next = wakingCopies(in: configuration, state) { return enter(next, &state, &effects) }
         var policy = configuration.policy
         if state.settings.raisesClusterVersion { raiseVersions(&policy, configuration, state) }
         policy.timing = neededTiming(configuration, state)
