@@ -255,17 +255,19 @@ class Operator:
     def restore_twice(self):
         members = ",".join(f"{n}={address(n)}" for n in self.sites)
 
-        def restore(sites, flags):
+        def restore(sites):
             for site in sites: site.sh("echo RAFT_KEEP=1 >> /etc/raft/raft.env")
-            ids = {self.restore(site, members, flags) for site in sites}
-            require("the members print one new generation", len(ids) == 1 and self.generation not in ids)
-            return ids.pop()
+            require("the members print one generation", len({self.restore(site, members, "--supersede") for site in sites}) == 1)
+            self.settle()
+            found = generation(sh(self.status))
+            require("they begin a new one", found != self.generation)
+            return found
 
         step("restore on the same machines")
         for site in self.sites.values(): site.sh(quoted("operations/disaster", "Fence the old cluster", "sudo systemctl disable --now raft", {"sudo ": ""}))
         self.check_backups()
         self.keeps_all, self.total = False, self.saved
-        self.generation = restore(self.sites.values(), "--supersede")
+        self.generation = restore(self.sites.values())
         self.check()
         self.await_backups(2)
         self.check()
@@ -274,9 +276,7 @@ class Operator:
         forgotten, first = self.sites[4], self.generation
         self.sites[1].lose()
         self.sites[2].sh("systemctl disable --now raft")
-        second = restore([self.begin(1, ""), self.sites[2]], "--supersede --attempt 2")
-        until("the forgotten member stops", lambda: "was superseded" in forgotten.sh("journalctl -u raft -n 50"))
-        require("it gets the same generation", restore([forgotten], "--supersede --attempt 2") == second)
+        second = restore([self.begin(1, ""), self.sites[2], forgotten])
         self.generation, self.total = second, self.saved
         self.check()
         self.await_backups(2)

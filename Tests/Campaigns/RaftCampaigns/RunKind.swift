@@ -22,13 +22,14 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let links = RunKind(.calm, "links")
     package static let mistakes = RunKind(.calm, "mistakes")
     package static let operations = RunKind(.calm, "operations")
+    package static let restores = RunKind(.calm, "restores")
     package static let maintenance = RunKind(.calm, "maintenance")
     package static let lasting = RunKind(.calm, "lasting")
     package static let routine = RunKind(.calm, "routine")
     package static let routineCrashes = RunKind(.calm, "routine-crashes")
     private static let campaigns = [
         hosts, repairs, service, placement, traps, messages, links, mistakes, operations, maintenance, routine,
-        routineCrashes, lasting, slips,
+        routineCrashes, lasting, slips, restores,
     ]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }

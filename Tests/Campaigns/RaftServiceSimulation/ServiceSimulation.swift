@@ -68,6 +68,7 @@ package struct ServiceSimulation {
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
         case .mistakes: return (0..<3).map { _ in world.pick(ofMistakes) }
         case .operations: return (0..<3).map { _ in world.pick(Self.ofOperations) }
+        case .restores: return [RepeatedRestore.self]
         case .messages: return [world.pick(ofMessages), Restore.self] + last
         default:
             let all =

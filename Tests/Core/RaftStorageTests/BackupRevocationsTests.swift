@@ -34,6 +34,19 @@ struct BackupRevocationsTests {
         }
     }
 
+    @Test("They and the label are read back before the hash that etcdctl appends")
+    func beforeHash() throws {
+        let label = BackupLabel(time: 7, cluster: "c")
+        for count in 0...512 {
+            let revocations = BackupRevocations(lists: [], serials: [UInt8](repeating: 0, count: count))
+            var bytes = try backup(revocations)
+            bytes += label.bytesBeforeHash(after: bytes.count)
+            #expect(bytes.count % 512 == 0)
+            let saved = try open(bytes + repeatElement(9, count: 32))
+            #expect(try saved.revocations() == revocations && saved.label == label)
+        }
+    }
+
     @Test("Without any, the file ends as in earlier releases")
     func none() throws {
         let bytes = try backup(BackupRevocations())

@@ -50,7 +50,8 @@ struct JobQueueTests {
         let members = (1...3).map { "\($0)=\(queue.address($0))" }.joined(separator: ",")
         for id in 1...3 {
             try await queue.raft(
-                "snapshot", "restore", "backup", "--id", "\(id)", "--cluster", "jobs", "--data", "new-\(id)",
+                "snapshot", "restore", "--supersede", "backup", "--id", "\(id)", "--cluster", "jobs", "--data",
+                "new-\(id)",
                 "--members", members)
             try queue.start(id, "new")
         }

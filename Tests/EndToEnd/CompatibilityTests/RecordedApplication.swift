@@ -38,7 +38,7 @@ enum RecordedApplication {
                 let members = (1...3).map { "\($0)=\(queue.address($0))" }.joined(separator: ",")
                 for id in 1...3 {
                     try await queue.raft(
-                        "snapshot", "restore", "backup", "--id", "\(id)", "--cluster", "jobs", "--data",
+                        "snapshot", "restore", "--supersede", "backup", "--id", "\(id)", "--cluster", "jobs", "--data",
                         "restored-\(id)", "--members", members)
                 }
             }

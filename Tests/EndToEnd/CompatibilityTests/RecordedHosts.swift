@@ -35,7 +35,8 @@ enum RecordedHosts {
                 let members = (1...3).map { "\($0)=\(bank.address($0))" }.joined(separator: ",")
                 for id in 1...3 {
                     try await bank.raft(
-                        "snapshot restore backup --id \(id) --cluster bank --data bank-\(id) --members \(members)")
+                        "snapshot restore --supersede backup --id \(id) --cluster bank --data bank-\(id) --members \(members)"
+                    )
                 }
             }
             for id in 1...3 { try bank.start(id) }

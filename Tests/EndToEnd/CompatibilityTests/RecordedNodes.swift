@@ -36,7 +36,8 @@ enum RecordedNodes {
         #expect(nodes.flatMap { Poll.votes(at: $0, among: 3) }.allSatisfy { $0 > ledger.last })
 
         let restore = try await poll.raft(
-            "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", DevLayout.cluster,
+            "snapshot", "restore", "--supersede", "backup", "--data", "restored", "--id", "1", "--cluster",
+            DevLayout.cluster,
             "--members", "1=\(poll.layout.addresses[0])")
         try #require(restore.code == 0, "\(restore.errors)")
         let restored = try poll.serve(1, data: "restored", [])

@@ -71,7 +71,8 @@ enum RecordedServer {
         try await expect(ledger, reports)
 
         try await cluster.require(
-            "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", "test", "--members",
+            "snapshot", "restore", "--supersede", "backup", "--data", "restored", "--id", "1", "--cluster", "test",
+            "--members",
             cluster.list([1]))
         try await cluster.start(1, data: "restored")
         try await expect(ledger.filter { $0.key != "own/after-backup" }, reports.filter { $0.key != "member" })

@@ -28,7 +28,8 @@ struct ReleasedDataTests {
         let keys = try await unpack(2, for: cluster)
         #expect(try await withoutLeases(cluster.require("kv", "export", "--backup", "backup")) == keys)
         try await cluster.require(
-            "snapshot", "restore", "backup", "--data", "restored", "--id", "1", "--cluster", "dev", "--members",
+            "snapshot", "restore", "--supersede", "backup", "--data", "restored", "--id", "1", "--cluster", "dev",
+            "--members",
             cluster.members)
         try await cluster.start(1, data: "restored")
         #expect(try await withoutLeases(cluster.require("kv", "export")) == keys)

@@ -21,7 +21,8 @@ extension ServedCluster {
     func restoreEveryHost() async throws {
         for id in addresses.keys {
             try await require(
-                "snapshot", "restore", "backup", "--id", "\(id)", "--cluster", "test", "--data", "restored-\(id)",
+                "snapshot", "restore", "--supersede", "backup", "--id", "\(id)", "--cluster", "test", "--data",
+                "restored-\(id)",
                 "--members", members)
         }
     }

@@ -142,11 +142,14 @@ struct ActorProgramTests {
         try await eventually("two more backups", limit: .seconds(180)) { backups().count >= before + 2 }
         try await stop(hosts)
         let file = try #require(backups().last)
-        // The third has lost its disk before its first start.
+        // The third machine is not ready yet, and joins later.
+        let members = try bundle(1).members.split(separator: ",").prefix(2).joined(separator: ",")
         for id in 1...2 {
-            let line = try
-                "snapshot restore \(file) --id \(id) --cluster prod --data restored-\(id) --members \(bundle(1).members)"
-            try #require(try await service.admin(line).code == 0)
+            let line =
+                "snapshot restore --supersede \(file) --id \(id) --cluster prod --data restored-\(id) --members \(members)"
+            let refused = try await service.admin(line)
+            #expect(refused.code == 1 && refused.errors.contains("give --host-count 2"), "\(refused.errors)")
+            try #require(try await service.admin(line + " --host-count 2").code == 0)
         }
         hosts = try await [
             start(1, data: "restored"), start(2, data: "restored"), start(3, first: "RAFT_JOIN", data: "restored"),

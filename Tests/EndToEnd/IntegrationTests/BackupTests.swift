@@ -61,7 +61,8 @@ struct BackupTests {
         }
 
         let restored = try await cluster.run(
-            "snapshot", "restore", "kept", "--id", "1", "--cluster", "test", "--data", "new-1", "--members",
+            "snapshot", "restore", "--supersede", "kept", "--id", "1", "--cluster", "test", "--data", "new-1",
+            "--members",
             cluster.list([1]))
         #expect(restored.code == 0, "\(restored.errors)")
         try await cluster.start(1, data: "new-1")

@@ -14,7 +14,7 @@ struct InstalledSystemTests {
         let ending = try await RaftProgram.shell(
             """
             set -e
-            restore() { $RAFT snapshot restore backup --id 1 --cluster test --members \(cluster.members) --data $1 >&2; }
+            restore() { $RAFT snapshot restore --supersede backup --id 1 --cluster test --members \(cluster.members) --data $1 >&2; }
             install -d -o 65534 service && chown 65534 peer-1-key.pem
             mkdir service/other && touch service/other/file
             if restore service/other; then exit 1; fi

@@ -20,7 +20,8 @@ struct PermissionReportTests {
             let texts = [
                 try await cluster.require("status"), try await cluster.require("snapshot", "inspect", verb),
                 try await cluster.require(
-                    "snapshot", "restore", verb, "--id", "1", "--cluster", "test", "--data", "new-\(verb)", "--members",
+                    "snapshot", "restore", "--supersede", verb, "--id", "1", "--cluster", "test", "--data",
+                    "new-\(verb)", "--members",
                     cluster.members),
             ]
             for text in texts { #expect(text.contains(words)) }

@@ -101,11 +101,16 @@ struct RecoverTests {
             try await cluster.start(1, data: "data-1")
             try await cluster.putUntilDone("a", "1")
         }
-        let restored = try await cluster.shell(
-            "$RAFT snapshot restore first --id 2 --cluster test --data data-2 --members \(cluster.list([2])) \(supersedes ? "--supersede" : "")"
-        )
-        let generation = try #require(restored.firstMatch(of: /generation id (\w+)/)).1
-        try await cluster.start(2, data: "data-2")
+        var generation = ""
+        if supersedes {
+            let restored = try await cluster.shell(
+                "$RAFT snapshot restore first --id 2 --cluster test --data data-2 --members \(cluster.list([2])) --supersede"
+            )
+            generation = String(try #require(restored.firstMatch(of: /generation id (\w+)/)).1)
+            try await cluster.start(2, data: "data-2")
+        } else {
+            try await cluster.bootstrap([2])
+        }
         try await eventually("the new cluster serves") {
             try await cluster.run("put", "b", "2", "--context", "only-2.json").code == 0
         }

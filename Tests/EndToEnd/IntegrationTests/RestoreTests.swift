@@ -50,6 +50,62 @@ struct RestoreTests {
         try await eventually("a backup is saved") { try await cluster.run("snapshot", "save", "backup").code == 0 }
     }
 
+    @Test("A restore writes nothing unless it says what it is, and names the cluster of a foreign backup")
+    func refusals() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("snapshot", "save", "backup")
+        func restore(_ options: String) async throws -> RaftProgram.Ending {
+            try await RaftProgram.shell(
+                "$RAFT snapshot restore backup --id 1 --data new --members 1=127.0.0.1:9 \(options)",
+                in: cluster.directory.path)
+        }
+        for (options, advice) in [
+            ("--cluster test", "--supersede replaces"), ("--cluster prod --supersede", "give --from-cluster test"),
+            ("--cluster prod --supersede --from-cluster staging", "give --from-cluster test"),
+        ] {
+            let refused = try await restore(options)
+            #expect(refused.code != 0 && refused.errors.contains(advice), "\(refused.errors)")
+            #expect(!FileManager.default.fileExists(atPath: cluster.file("new")))
+        }
+        #expect(try await restore("--cluster prod --supersede --from-cluster test").code == 0)
+    }
+
+    @Test(
+        "The same restore, repeated member by member, replaces the first and stops its other members",
+        arguments: [1, 2])
+    func repeated(memberCount: Int) async throws {
+        let cluster = try await ServedCluster(3)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("snapshot", "save", "backup")
+        let ids = Array(1...memberCount)
+        func restore(into name: String) async throws {
+            for id in ids {
+                try await cluster.stop(id)
+                let options = "--id \(id) --cluster test --data \(name)-\(id) --members \(cluster.list(ids))"
+                try await cluster.shell("$RAFT snapshot restore backup --supersede \(options)")
+                try await cluster.start(id, data: "\(name)-\(id)")
+            }
+            try await cluster.putUntilDone(name, "1")
+        }
+        try await restore(into: "first")
+        try await cluster.start(3, data: "first-3", "--join")
+        try await cluster.require("member", "add", "3", cluster.addresses[3]!)
+        try await eventually("node 3 votes") {
+            _ = try await cluster.run("member", "promote", "3")
+            return try await cluster.members().voters.contains(3)
+        }
+        try await cluster.putUntilDone("later", "1")
+        try await cluster.stop(3)
+
+        try await restore(into: "second")
+        #expect(try await cluster.failure(3, data: "first-3").errors.contains("was superseded"))
+        #expect(try await cluster.require("get", "a") == "1")
+        #expect(try await cluster.run("get", "later").code == 3)
+    }
+
     @Test(
         "A restored cluster has every write acknowledged before the backup, and refuses members of other clusters")
     func savesAndRestores() async throws {
@@ -78,7 +134,8 @@ struct RestoreTests {
 
         func restore(_ id: Int, _ file: String, into data: String) async throws -> RaftProgram.Ending {
             try await cluster.run(
-                "snapshot", "restore", file, "--id", "\(id)", "--cluster", "test", "--data", data, "--members",
+                "snapshot", "restore", "--supersede", file, "--id", "\(id)", "--cluster", "test", "--data", data,
+                "--members",
                 cluster.members)
         }
         // Invalid files first.
@@ -110,20 +167,17 @@ struct RestoreTests {
             return members.voters == [1, 2, 3] && members.members.allSatisfy { $0.incarnation != nil }
         }
 
-        // A member of the old cluster and one restored from another file belong to other clusters.
+        // A member of the old cluster stops, and one that is restored with another list waits for partners of its own.
         try await cluster.stop(3)
-        for data in ["data-3", "other-3"] {
-            if data == "other-3" {
-                try await cluster.require("snapshot", "save", "another", "--replace")
-                #expect(try await restore(3, "another", into: data).code == 0)
-            }
-            try await cluster.start(3, data: data)
-            try await eventually("node 3 is refused") {
-                (1...3).contains { cluster.log(of: $0).contains("belongs to another cluster of the name test") }
-            }
-            try await cluster.putUntilDone("still", data)
-            try await cluster.stop(3)
+        #expect(try await cluster.failure(3, data: "data-3").errors.contains("was superseded"))
+        let other = "restore backup --supersede --id 3 --cluster test --data other-3 --members \(cluster.list([2, 3]))"
+        try await cluster.shell("$RAFT snapshot \(other)")
+        try await cluster.start(3, data: "other-3")
+        try await eventually("node 3 is refused") {
+            (1...3).contains { cluster.log(of: $0).contains("belongs to another cluster of the name test") }
         }
+        try await cluster.putUntilDone("still", "1")
+        try await cluster.stop(3)
         try await cluster.start(3, data: "new-3")
         try await cluster.putUntilDone("end", "4")
     }

@@ -84,7 +84,7 @@ struct ShellTests {
             "$RAFT" put a 1 > revision
             "$RAFT" snapshot save - | gzip > backup.gz
             gunzip < backup.gz > backup
-            restore() { "$RAFT" snapshot restore "$1" --id 1 --cluster new --data "$2" --members 1=127.0.0.1:9; }
+            restore() { "$RAFT" snapshot restore --drill "$1" --id 1 --cluster new --data "$2" --members 1=127.0.0.1:9; }
             restore backup one && gunzip < backup.gz | restore - two && restore - three < backup
             "$RAFT" bench put --total 5 --clients 1 --history - > history; wc -l < history
             ls -a | grep -e '^-$' -e standard-input

@@ -22,7 +22,7 @@ struct UndoTests {
                 raft put app/newer new
                 raft lease revoke $ended
                 raft snapshot save - | gzip > backup.gz
-                raft snapshot restore backup.gz --id 1 --cluster new --data new --members 1=127.0.0.1:9
+                raft snapshot restore --drill backup.gz --id 1 --cluster new --data new --members 1=127.0.0.1:9
                 raft snapshot inspect backup.gz -o json | grep '"date":"2'
             } > log
             raft kv export --revision $before > keys

@@ -73,7 +73,8 @@ struct WitnessTests {
         let inspect = try await cluster.run("snapshot", "inspect", file)
         #expect(inspect.code == 1 && inspect.errors.contains("a witness"), "\(inspect.errors)")
         let restore = try await cluster.run(
-            "snapshot", "restore", file, "--id", "1", "--cluster", "new", "--data", "new", "--members", "1=a:1")
+            "snapshot", "restore", "--drill", file, "--id", "1", "--cluster", "new", "--data", "new", "--members",
+            "1=a:1")
         #expect(restore.code == 1 && restore.errors.contains("a witness"), "\(restore.errors)")
         #expect(try await cluster.run("snapshot", "inspect", "--data", "data-3", "--verify").code == 0)
 

@@ -47,6 +47,9 @@ struct HostCodecTests {
         (beat.isStalled, beat.unreachable, beat.outdatedRun) = (true, [2, 300], 5)
         beat.disk = DiskState(id: 1, run: .max, openedAt: 3, position: 4)
         beat.generation = HostGeneration(id: 1 << 48, attempt: 2, superseded: [.max, 3])
+        beat.generation.time = 1_800_000_000_000
+        beat.generation.isPending = true
+        beat.service = 77
         (beat.leaderCount, beat.isDraining, beat.groupCount, beat.hasStalledGroup) = (12, true, 32, true)
         var report = GroupReport(.replica, Incarnation(rawValue: 9))
         (report.founding, report.configuration, report.leader, report.isDone) = (founding, founding, 2, true)

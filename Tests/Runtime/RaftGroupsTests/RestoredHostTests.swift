@@ -83,12 +83,50 @@ struct RestoredHostTests {
 
     @Test("A later attempt to replace the same hosts supersedes the earlier ones, and a drill none")
     func attempts() {
-        let disk = Incarnation(rawValue: 9)
         let first = HostGeneration(id: 3 << 48, superseded: [7])
         let second = HostGeneration(
             id: 2 << 48, attempt: 2, superseded: [7])
-        #expect(second.supersedes(first, on: disk) && !first.supersedes(second, on: disk))
-        #expect(!HostGeneration(id: 4 << 48).supersedes(first, on: disk))
+        #expect(second.supersedes(first, named: [9]) && !first.supersedes(second, named: [9]))
+        #expect(!HostGeneration(id: 4 << 48).supersedes(first, named: [9]))
+    }
+
+    @Test("Hosts that were replaced after a backup have the identity that it names")
+    func identity() throws {
+        let lab = try HostLab(starting: [1, 2, 3, 4, 5])
+        try lab.create("a", on: 1, 2, 3)
+        try lab.pass(seconds: 3)
+        let named = try #require(lab.world.host(1).host?.backupSurvey.lineage.first)
+        for host in lab.world.hosts {
+            try lab.kill(host.id)
+            host.loseDisk()
+            try lab.start(host.id)
+        }
+        #expect(lab.world.hosts.map { $0.host?.clusterGeneration.id } == Array(repeating: named, count: 5))
+    }
+
+    @Test("Restored hosts begin with one id and the latest time, and only with the directories that they have met")
+    func firstMeeting() throws {
+        func pending(at time: UInt64) -> HostGeneration {
+            var generation = HostGeneration(id: 1 << 48, superseded: [7])
+            generation.time = time
+            generation.isPending = true
+            return generation
+        }
+        func outcome(for id: NodeID, _ hosts: [NodeID: FirstMeeting.Host]) -> HostGeneration? {
+            hosts[id].flatMap { FirstMeeting(own: $0.generation, listed: [1, 2], present: hosts).outcome }
+        }
+        var hosts = [NodeID(1): FirstMeeting.Host(disk: 11, generation: pending(at: 5000))]
+        #expect(outcome(for: 1, hosts) == nil)
+        hosts[2] = .init(disk: 12, generation: pending(at: 3000))
+        let first = try #require(outcome(for: 1, hosts))
+        #expect(first.time == 5000 && !first.isPending && outcome(for: 2, hosts) == first)
+        hosts[1] = .init(disk: 11, generation: first)
+        #expect(outcome(for: 2, hosts) == first)
+        hosts[2] = .init(disk: 22, generation: pending(at: 4000))
+        #expect(outcome(for: 2, hosts) == nil)
+        hosts[1] = .init(disk: 21, generation: pending(at: 6000))
+        let second = try #require(outcome(for: 2, hosts))
+        #expect(second.supersedes(first, named: [11]) && !first.supersedes(second, named: [21]))
     }
 
     @Test("A restored host without replicas begins no new service with hosts that were left empty")

@@ -1,3 +1,4 @@
+import RaftSimulation
 import TestSupport
 import Testing
 
@@ -9,6 +10,21 @@ struct ServiceSimulationTests {
     @Test("A backup under load restores all acknowledged transfers")
     func restore() throws {
         #expect(try ServiceSimulation(seed: 0).run([Restore.self]).acknowledged > 0)
+    }
+
+    @Test("A restore that is repeated host by host gives one service")
+    func repeatedRestore() throws {
+        #expect(try ServiceSimulation(seed: 0).run([RepeatedRestore.self]).acknowledged > 0)
+    }
+
+    @Test("Without a time and a first meeting, it does not")
+    func repeatedRestoreOfLastRelease() throws {
+        struct Unguarded: Episode {
+            let world: ServiceWorld
+            func run() throws { try RepeatedRestore(world: world).run(asLastRelease: true) }
+        }
+        let violation = #expect(throws: Violation.self) { try ServiceSimulation(seed: 0).run([Unguarded.self]) }
+        #expect(violation?.invariant == "M9")
     }
 
     @Test(

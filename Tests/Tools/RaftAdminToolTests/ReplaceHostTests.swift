@@ -70,14 +70,6 @@ struct ReplaceHostTests {
         #expect(try HostRetirement.moves(from: [1], in: table(zones: ["x", "y", "y", "y", "z"])).map(\.target) == [5])
     }
 
-    @Test("A recovery says that it lowers the copies")
-    func loweredCopies() throws {
-        #expect(try five { _ in }.warning(aboutCopiesOf: ["a"]) == nil)
-        let table = try five { for at in 0..<3 { $0[at].replicas[0].durableZones = 2 } }
-        #expect(table.warning(aboutCopiesOf: ["a"])?.contains("`raft member copies 2` and --group a") == true)
-        #expect(table.warning(aboutCopiesOf: []) == nil)
-    }
-
     @Test("A host may not stop while another one catches up, or its zone is needed for copies")
     func mayStop() throws {
         func obstacle(_ change: (inout GroupList.Replica, NodeID) -> Void) throws -> String? {

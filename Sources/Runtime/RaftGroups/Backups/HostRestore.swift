@@ -3,7 +3,7 @@ package import RaftStorage
 
 /// Creates the directory of one new host from a backup of all groups. Every host reaches the same plan by itself.
 package struct HostRestore {
-    package let generation: HostGeneration
+    package var generation: HostGeneration
     private let backup: HostBackup
     private let cluster: String
     private let hosts: ClusterConfiguration

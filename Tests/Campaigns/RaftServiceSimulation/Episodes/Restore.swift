@@ -33,7 +33,7 @@ struct Restore: Episode {
     }
 
     /// M4: a backup succeeds. The first attempt may meet elections while the groups are paused.
-    private func backUp(to disk: SimulatedFileSystem) throws {
+    func backUp(to disk: SimulatedFileSystem) throws {
         for _ in 0..<world.pick([0, 3]) {
             let group = world.pick(world.groups)
             world.scheduler.schedule(after: world.time(upTo: 1000)) {
@@ -67,23 +67,34 @@ struct Restore: Episode {
 
     /// The hosts that get no part of the backup join empty.
     private func restore(from disk: SimulatedFileSystem, on hosts: [ServiceHost], supersedes: Bool) throws {
-        guard let backup = try HostBackup(SavedSnapshot(Self.path, fileSystem: disk)) else {
-            throw Violation(invariant: "M2", text: "the file is no backup of hosts")
-        }
         let first = hosts.prefix(world.pick([1, 3, 3, 6, 6]))
         world.say("the backup is restored on \(first.count) hosts")
         for host in hosts { host.replaceMachine() }
         try world.beginGeneration()
-        let members = try ClusterConfiguration(voters: first.map { .init(id: $0.id, address: "simulated:\($0.id)") })
-        let restore = HostRestore(
-            backup, cluster: world.template.cluster, hosts: members, attempt: 1,
-            Succession(supersedesSource: supersedes))
-        for host in first {
-            _ = try restore.apply(
-                for: host.id, into: "/data", fileSystem: host.machine.fileSystem, using: &world.random)
-        }
+        for host in first { try restore(host, among: first.map(\.id), from: disk, supersedes: supersedes) }
         for host in hosts { host.start() }
         world.load = .usual
+    }
+
+    /// Does what `raft snapshot restore` does on one host, by that host's clock.
+    ///
+    /// - Parameter asLastRelease: whether to write what 0.8.0 did: no time, and no wait for the other hosts.
+    func restore(
+        _ host: ServiceHost, among ids: [NodeID], from disk: SimulatedFileSystem, supersedes: Bool,
+        asLastRelease: Bool = false
+    ) throws {
+        guard let backup = try HostBackup(SavedSnapshot(Self.path, fileSystem: disk)) else {
+            throw Violation(invariant: "M2", text: "the file is no backup of hosts")
+        }
+        var succession = Succession(supersedesSource: supersedes)
+        if supersedes, !asLastRelease {
+            let skew = host.id.rawValue * 100
+            succession.time = 1_800_000_000_000 + UInt64(world.scheduler.nanoseconds / 1_000_000) + skew
+        }
+        let members = try ClusterConfiguration(voters: ids.map { .init(id: $0, address: "simulated:\($0)") })
+        var restore = HostRestore(backup, cluster: world.template.cluster, hosts: members, attempt: 1, succession)
+        if asLastRelease { restore.generation.isPending = false }
+        _ = try restore.apply(for: host.id, into: "/data", fileSystem: host.machine.fileSystem, using: &world.random)
     }
 }
 

@@ -126,7 +126,8 @@ private struct RevocationTable {
     /// Returns the new generation.
     func restore(as id: Int) async throws -> UInt64 {
         let text = try await cluster.shell(
-            "$RAFT snapshot restore backup --id \(id) --cluster test --data data-\(id) --members \(cluster.list([id]))")
+            "$RAFT snapshot restore --supersede backup --id \(id) --cluster test --data data-\(id) --members \(cluster.list([id]))"
+        )
         try await start(id)
         try await addUnawareMember()
         return try #require(text.firstMatch(of: /generation id (\w+)/).flatMap { UInt64($0.1, radix: 16) })

@@ -80,7 +80,8 @@ struct SuccessionTests {
     func inherited() throws {
         var (configuration, id) = (members, UInt64(1))
         func next(from source: (ClusterConfiguration, UInt64), attempt: UInt64) throws -> ClusterConfiguration {
-            let records = Succession(supersedesSource: true).records(after: source.0, of: source.1, attempt: attempt)
+            let records = Succession(supersedesSource: true).successor(of: source.0, source.1, attempt: attempt)
+                .asRemoved
             return try ClusterConfiguration(voterSets: members.voterSets, members: members.members, removed: records)
         }
         for attempt: UInt64 in [1, 3, 1, 1, 2] {
