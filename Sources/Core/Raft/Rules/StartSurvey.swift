@@ -117,6 +117,10 @@ struct StartSurvey: Sendable {
             return unmet.contains(voter) ? "node \(voter) at \(configuration.address(of: voter) ?? "")" : nil
         }
         guard !missing.isEmpty else { return nil }
+        guard !IndexGap.isBefore(state.log.last.index) else {
+            return
+                "the first election after a restore needs all its members, and waits for \(missing.joined(separator: ", ")). Restore them with the same file and options. If one is lost or still refuses, stop all members and restore each again, if need be with another --members. To join a cluster that already serves, replace this member instead"
+        }
         return
             "the first election needs all initial members, and waits for \(missing.joined(separator: ", ")). If the list of members is wrong, begin again with empty directories. If the cluster has run before, node \(state.me) has lost its data: start it on its own directory, replace it, or use `raft recover` on a member that has the data"
     }
