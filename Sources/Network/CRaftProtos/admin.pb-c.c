@@ -2410,7 +2410,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_request__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__status_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[10] =
+static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors[11] =
 {
   {
     "id",
@@ -2521,6 +2521,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "changed_zone",
+    10,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Member, changed_zone),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "peer_address",
     105,
     PROTOBUF_C_LABEL_NONE,
@@ -2535,12 +2547,13 @@ static const ProtobufCFieldDescriptor raft__admin__v1__member__field_descriptors
 };
 static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
   1,   /* field[1] = address */
+  9,   /* field[9] = changed_zone */
   0,   /* field[0] = id */
   3,   /* field[3] = incarnation */
   8,   /* field[8] = is_standby */
   2,   /* field[2] = is_voter */
   7,   /* field[7] = is_witness */
-  9,   /* field[9] = peer_address */
+  10,   /* field[10] = peer_address */
   4,   /* field[4] = preference */
   5,   /* field[5] = promoted_when_ready */
   6,   /* field[6] = zone */
@@ -2548,8 +2561,8 @@ static const unsigned raft__admin__v1__member__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__member__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 105, 9 },
-  { 0, 10 }
+  { 105, 10 },
+  { 0, 11 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
 {
@@ -2559,7 +2572,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__member__descriptor =
   "Raft__Admin__V1__Member",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Member),
-  10,
+  11,
   raft__admin__v1__member__field_descriptors,
   raft__admin__v1__member__field_indices_by_name,
   2,  raft__admin__v1__member__number_ranges,
@@ -4586,7 +4599,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__reload_certificates_response__
   (ProtobufCMessageInit) raft__admin__v1__reload_certificates_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descriptors[7] =
+static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descriptors[6] =
 {
   {
     "id",
@@ -4660,24 +4673,11 @@ static const ProtobufCFieldDescriptor raft__admin__v1__add_member__field_descrip
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
-  {
-    "is_witness",
-    7,
-    PROTOBUF_C_LABEL_NONE,
-    PROTOBUF_C_TYPE_BOOL,
-    0,   /* quantifier_offset */
-    offsetof(Raft__Admin__V1__AddMember, is_witness),
-    NULL,
-    NULL,
-    0,             /* flags */
-    0,NULL,NULL    /* reserved1,reserved2, etc */
-  },
 };
 static const unsigned raft__admin__v1__add_member__field_indices_by_name[] = {
   1,   /* field[1] = address */
   4,   /* field[4] = has_promotion */
   0,   /* field[0] = id */
-  6,   /* field[6] = is_witness */
   3,   /* field[3] = promoted_when_ready */
   2,   /* field[2] = wait */
   5,   /* field[5] = zone */
@@ -4685,7 +4685,7 @@ static const unsigned raft__admin__v1__add_member__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__admin__v1__add_member__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 7 }
+  { 0, 6 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor =
 {
@@ -4695,7 +4695,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__add_member__descriptor =
   "Raft__Admin__V1__AddMember",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__AddMember),
-  7,
+  6,
   raft__admin__v1__add_member__field_descriptors,
   raft__admin__v1__add_member__field_indices_by_name,
   1,  raft__admin__v1__add_member__number_ranges,

@@ -2347,7 +2347,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[29] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[30] =
 {
   {
     "term",
@@ -2650,6 +2650,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "has_changed_zone",
+    60,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, has_changed_zone),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "coded_digest_index",
     80,
     PROTOBUF_C_LABEL_NONE,
@@ -2700,12 +2712,13 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
   24,   /* field[24] = capacity */
-  25,   /* field[25] = coded_digest_index */
+  26,   /* field[26] = coded_digest_index */
   14,   /* field[14] = declines_leadership */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  26,   /* field[26] = digest_scope */
+  27,   /* field[27] = digest_scope */
   21,   /* field[21] = failed_links */
+  25,   /* field[25] = has_changed_zone */
   19,   /* field[19] = has_last_applied */
   13,   /* field[13] = has_missing_peers */
   23,   /* field[23] = is_backlogged */
@@ -2718,26 +2731,27 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   16,   /* field[16] = measured_peers */
   12,   /* field[12] = missing_peers */
   22,   /* field[22] = needed_state */
-  28,   /* field[28] = pause_milliseconds */
+  29,   /* field[29] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   17,   /* field[17] = round_trip_microseconds */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  27,   /* field[27] = wall_clock */
+  28,   /* field[28] = wall_clock */
   20,   /* field[20] = write_milliseconds */
   8,   /* field[8] = zone */
 };
-static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[6 + 1] =
+static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[7 + 1] =
 {
   { 1, 0 },
   { 40, 22 },
   { 50, 23 },
-  { 80, 25 },
-  { 85, 27 },
-  { 175, 28 },
-  { 0, 29 }
+  { 60, 25 },
+  { 80, 26 },
+  { 85, 28 },
+  { 175, 29 },
+  { 0, 30 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2747,10 +2761,10 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  29,
+  30,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
-  6,  raft__peer__v1__heartbeat_reply__number_ranges,
+  7,  raft__peer__v1__heartbeat_reply__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

@@ -55,7 +55,7 @@ public struct HostConfiguration: Sendable {
                 .invalidConfiguration, "replacesHostsAfter is \(time); it must be at least a second, or nil")
         }
         for name in [zone] + leaderZones.sorted() {
-            if let reason = ClusterConfiguration.fault(ofZone: name) {
+            if let reason = MemberText.fault(ofZone: name) {
                 throw RaftError(.invalidConfiguration, "\(name == zone ? "zone" : "leaderZones"): \(reason)")
             }
         }

@@ -97,8 +97,6 @@ struct BankTests {
         try await bank.until("group list -o json", prints: /"accounts-7","leader":\d,"voters":\[2,3,4\]/)
         try await bank.until("status --group accounts-7", prints: Regex(bank.address(4)))
         #expect(try await bank.raft("member add 4 \(bank.address(4)) --group accounts-8").contains("learner"))
-        let witness = try await bank.run("member add 4 \(bank.address(4)) --group accounts-9 --witness")
-        #expect(witness.errors.contains("no witnesses"))
         #expect(try await !bank.raft("snapshot trigger --group accounts-7").contains("failed"))
         try await bank.raft("top --once --interval 100ms --group accounts-8")
         try await bank.raft("snapshot save backup --group accounts-9")

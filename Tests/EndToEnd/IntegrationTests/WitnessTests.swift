@@ -97,18 +97,23 @@ struct WitnessTests {
         }
     }
 
-    @Test("The entry that adds a member records its zone and that it is a witness, before the node has run")
+    @Test("A witness that is added like any member stores no value, and does not start again without --witness")
     func addsWitness() async throws {
         let cluster = try await ServedCluster(2)
         try await cluster.bootstrap([1])
-        try await eventually("zones can be recorded") { try await cluster.run("member", "zone", "1", "a").code == 0 }
-        let added = try await cluster.require(
-            "member", "add", "2", cluster.addresses[2]!, "--zone", "c", "--witness", "--context", "only-1.json")
-        #expect(added.contains("witness without a vote"))
-        try await cluster.stop(1)
-        let log = try await cluster.require("log", "dump", "--data", "data-1")
-        let first = try #require(log.split(separator: "\n").first { $0.contains("learners") })
-        #expect(first.contains("witnesses") && first.contains(" in c"), "\(first)")
+        try await cluster.putUntilDone("card", "4111-1111-1111")
+        try await cluster.start(2, data: "data-2", "--join", "--witness")
+        try await cluster.require("member", "add", "2", cluster.addresses[2]!, "--wait", "--context", "only-1.json")
+        try await eventually("the witness is recorded") {
+            try await cluster.require("member", "list", "--context", "only-1.json").contains("witness without a vote")
+        }
+        try await cluster.stop(2)
+        let directory = cluster.file("data-2")
+        for file in try FileManager.default.subpathsOfDirectory(atPath: directory) {
+            let bytes = FileManager.default.contents(atPath: "\(directory)/\(file)")
+            #expect(bytes?.range(of: Data("4111-1111-1111".utf8)) == nil, "\(file)")
+        }
+        #expect(try await cluster.failure(2, data: "data-2").errors.contains("is a witness"))
     }
 
     @Test("A change of zones that would make writes wait is refused unless it is forced")

@@ -567,8 +567,8 @@ struct KeyValueClientTests {
             requests.withLock { $0.append(change.request) }
             return []
         }
-        try await cluster.client().addMember(4, at: "d:1", zone: "oslo", isWitness: true)
-        let add = ConfigurationRequest.add(4, address: "d:1", promotedWhenReady: nil, zone: "oslo", isWitness: true)
+        try await cluster.client().addMember(4, at: "d:1", zone: "oslo")
+        let add = ConfigurationRequest.add(4, address: "d:1", promotedWhenReady: nil, zone: "oslo")
         #expect(requests.withLock { $0 } == [add, .zone(4, "oslo")])
     }
 

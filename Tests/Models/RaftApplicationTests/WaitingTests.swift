@@ -122,6 +122,23 @@ struct WaitingTests {
         for node in nodes { await node.stop() }
     }
 
+    @Test("A removed node ends its streams, and refuses local reads and new waits")
+    func removed() async throws {
+        let nodes = try await Lab([1, 2, 3]).counters()
+        try await add(1, nodes[0])
+        let leader = try #require(nodes.first { $0.status.role == .leader })
+        let removed = try #require(nodes.first { $0 !== leader })
+        var totals = removed.state.changes { $0.total }.makeAsyncIterator()
+        #expect(try await totals.next()?.value == 1)
+        async let removal: Void = retrying { try await leader.membership.remove(removed.status.id) }
+        let ended = await #expect(throws: RaftError.self) { try await totals.next() }
+        try await removal
+        let read = await #expect(throws: RaftError.self) { try await removed.read(.local) { $0.total } }
+        let wait = await #expect(throws: RaftError.self) { try await removed.state.until(.local) { _ in true } }
+        #expect([ended, read, wait].map { $0?.code } == [.notLeader, .notLeader, .notLeader])
+        for node in nodes { await node.stop() }
+    }
+
     @Test("A wait ends with its timeout, its task, or the node")
     func ends() async throws {
         let node = try await Lab([1]).counters()[0]

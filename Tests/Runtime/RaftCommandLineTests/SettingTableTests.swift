@@ -276,6 +276,7 @@ struct SettingTableTests {
             (["--heartbeat", "500ms"], "--election-timeout 1 s is not above twice --heartbeat 500 ms"),
             (["--zone", String(repeating: "x", count: 65)], "--zone: a zone has a name of 1 to 64 bytes"),
             (["--zone", "east "], "--zone: the name of a zone cannot begin or end with a space"),
+            (["--zone", "rome  # site 3"], "contains a comment"),
             (["--zone", "east\u{200B}"], #"--zone: the name of the zone contains the invisible character \u{200B}"#),
             (["--min-election-timeout", "10ms"], "--min-election-timeout 10ms: must be 20ms to 10m"),
             (

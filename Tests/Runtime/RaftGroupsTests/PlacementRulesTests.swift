@@ -29,6 +29,33 @@ struct PlacementRulesTests {
         group.broken.formIntersection(members)
     }
 
+    @Test("The voters of a group are on different machines, from the start and after a move", arguments: ["a", "-"])
+    func machines(zone: String) {
+        let unplaced = hosts(String(repeating: zone, count: 6))
+        var placed = unplaced
+        for at in placed.indices { placed[at].machine = MemberAddress("10.0.0.\(at / 2):700\(at)").machine }
+        func isApart(_ voters: [NodeID]) -> Bool { Set(voters.map { ($0.rawValue - 1) / 2 }).count == 3 }
+        let rules = PlacementRules(hosts: placed, replicaCount: 3)
+        #expect(rules.founders(ofGroups: 6).allSatisfy(isApart))
+
+        var groups = PlacementRules(hosts: unplaced, replicaCount: 3).founders(ofGroups: 6).map { Group(voters: $0) }
+        #expect(!groups.contains { isApart($0.voters) })
+        for _ in 1...100 {
+            for step in rules.steps(for: groups) { take(step.change, in: &groups[step.group]) }
+        }
+        #expect(groups.allSatisfy { isApart($0.voters) } && rules.steps(for: groups).isEmpty)
+    }
+
+    @Test("Two spellings are one zone, and zones come before machines")
+    func spellings() {
+        var placed = hosts("aAb")
+        for at in placed.indices { placed[at].machine = "x" }
+        placed.append(.init(id: 4, zone: "A", machine: "y"))
+        placed.append(.init(id: 5, zone: "c", machine: "x"))
+        let founders = PlacementRules(hosts: placed, replicaCount: 3).founders(ofGroups: 4)
+        #expect(founders.allSatisfy { $0.contains(3) && $0.contains(5) })
+    }
+
     @Test(
         "Zones come before even loads, with no more moves than needed",
         arguments: [

@@ -87,7 +87,7 @@ struct MemberViewTests {
         }
     }
 
-    @Test("Zones that differ only in case, and a preferred zone where nobody can lead, are reported")
+    @Test("A preferred zone where nobody can lead is reported, whatever its spelling")
     func zoneProblems() {
         func problems(_ zones: [String], preferred: String? = nil) -> [String] {
             var leader = Self.status(1, "leader")
@@ -99,12 +99,23 @@ struct MemberViewTests {
             return problems.map { String($0.prefix { $0 != ";" }) }
         }
         #expect(problems(["a", "a", "b", "c"], preferred: "b") == [])
-        #expect(problems(["paris", "Paris", "paris"]) == ["Paris and paris count as two zones"])
+        #expect(problems(["paris", "Paris", "paris"], preferred: "PARIS") == [])
         #expect(problems(["a", "b"], preferred: "c") == ["the leader should be in zone c, but no member is there"])
         // Node 4 is a learner.
         #expect(
             problems(["a", "a", "b", "c"], preferred: "c")
                 == ["the leader should be in zone c, but no voter there may lead"])
+    }
+
+    @Test("The status says when a changed setting or a second spelling leaves too few zones for the copies")
+    func tooFewZones() {
+        var leader = Self.status(1, "leader")
+        for (at, zone) in ["paris", "Paris", "rome", "PARIS"].enumerated() { leader.members[at].zone = zone }
+        leader.members[2].changedZone = "oslo"
+        leader.policy.durableZones = 2
+        let problems = MemberView(ClusterStatus(cluster: "test", answers: [("n1:1", .success(leader))])).zoneProblems
+        #expect(problems.count == 2 && problems.first?.contains("run `raft member zone 3 oslo`") == true)
+        #expect(problems.last?.hasPrefix("writes stop") == true)
     }
 
     @Test("A move is followed by a warning until the member answers at its new address")

@@ -55,7 +55,7 @@ struct StopCheckTests {
         #expect(try table(own: ["x", "y", "z"], recorded: none).refusal(ofStopping: [1]) == nil, "as 0.6.0 answers")
         let corrected = try table(own: ["x", "y", "z"], recorded: ["x", "y", "y"])
         #expect(corrected.refusal(ofStopping: [1])?.contains("copies in 2 zones") == true)
-        #expect(corrected.rows.first?.problem?.hasPrefix("host 3 is in zone z, but still counts for zone y") == true)
+        #expect(corrected.rows.first?.problem?.hasPrefix("host 3 is in zone z, but is recorded in y") == true)
     }
 
     @Test("No node or host may stop while the leader, or a member that is needed, has two sets of voters")

@@ -100,6 +100,9 @@ public struct ClusterConfiguration: Hashable, Sendable {
         let historyID: UInt64?
         let policy: Policy
         let hasWitnesses: Bool
+        /// The zone of each of `members`.
+        let zoneIDs: [ZoneID?]
+        let preferredZoneID: ZoneID?
         let voters: [NodeID]
         let learners: [NodeID]
 
@@ -109,6 +112,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         ) {
             self.policy = policy
             hasWitnesses = members.contains(where: \.isWitness)
+            zoneIDs = members.map { $0.zone.map(ZoneID.init) }
+            preferredZoneID = policy.preferredZone.map(ZoneID.init)
             self.voterSets = voterSets
             self.members = members
             self.leaving = leaving
@@ -238,8 +243,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         }
         if let reason = policy.timing?.fault { throw refuse(reason, what: "timers") }
         if let reason = Self.fault(ofZone: policy.preferredZone) { throw refuse(reason, what: "preferred zone") }
-        // Members without a zone count for none, but logs of earlier releases hold configurations that counted them as one.
-        // So the leader checks new changes more strictly.
+        // Members without a zone count for none, but logs of earlier releases hold configurations that counted them as one,
+        // and each spelling as another. So the leader checks new changes more strictly.
         let zoneCount = Set(sorted.filter { !$0.isWitness && !going.contains($0.id) }.map(\.zone)).count
         guard (1...max(zoneCount, 1)).contains(policy.durableZones) else {
             throw refuse(
@@ -295,11 +300,14 @@ public struct ClusterConfiguration: Hashable, Sendable {
     public func preference(of id: NodeID) -> LeadershipPreference {
         guard let at = position(of: id) else { return .ordinary }
         let own = members[at].mayLead ? members[at].preference : .never
-        guard own == .ordinary, let zone = policy.preferredZone, members[at].zone == zone else { return own }
+        guard own == .ordinary, let zone = contents.preferredZoneID, contents.zoneIDs[at] == zone else { return own }
         return .preferred
     }
-    /// The zones of all members, sorted.
-    public var zones: [String] { Set(members.compactMap(\.zone)).sorted() }
+    /// The zones of all members, sorted. Of several spellings of a name, it has the first.
+    public var zones: [String] {
+        var seen: Set<ZoneID> = []
+        return members.compactMap(\.zone).sorted().filter { seen.insert(ZoneID($0)).inserted }
+    }
     /// Whether the node is a member without data.
     public func isWitness(_ id: NodeID) -> Bool {
         contents.hasWitnesses && position(of: id).map { members[$0].isWitness } == true
@@ -312,6 +320,7 @@ public struct ClusterConfiguration: Hashable, Sendable {
     }
     /// Returns the zone of a member; nil if it is not known, or if the node is not a member.
     public func zone(of id: NodeID) -> String? { position(of: id).flatMap { members[$0].zone } }
+    package func zoneID(of id: NodeID) -> ZoneID? { position(of: id).flatMap { contents.zoneIDs[$0] } }
     /// Whether `id` can decide alone: it is the only voter of every set. To be the only voter of one set is not enough
     /// (R12).
     package func isSoleVoter(_ id: NodeID) -> Bool { voterSets.allSatisfy { $0 == [id] } }

@@ -1,8 +1,8 @@
 /// A requested change of the configuration: of its members, or of what it says about places.
 package enum ConfigurationRequest: Hashable, Sendable {
     case membership(MembershipRequest)
-    /// Adds a learner. The same entry records its zone, and whether it is a witness.
-    case add(NodeID, address: String, promotedWhenReady: Bool?, zone: String?, isWitness: Bool)
+    /// Adds a learner. The same entry records its zone.
+    case add(NodeID, address: String, promotedWhenReady: Bool?, zone: String?)
     /// Sets or clears the zone of a member.
     case zone(NodeID, String?)
     /// Sets the zone in which the cluster should be led; nil for any.
@@ -19,7 +19,7 @@ package enum ConfigurationRequest: Hashable, Sendable {
     package var membership: MembershipRequest? {
         switch self {
         case .membership(let request): request
-        case .add(let id, let address, let isPromoted, _, _): .add(id, address: address, promotedWhenReady: isPromoted)
+        case .add(let id, let address, let isPromoted, _): .add(id, address: address, promotedWhenReady: isPromoted)
         case .zone, .preferredZone, .durableZones, .version, .programVersion, .standby: nil
         }
     }
@@ -29,8 +29,8 @@ package enum ConfigurationRequest: Hashable, Sendable {
         switch self {
         case .membership(.add(let id, let address, nil)):
             .membership(.add(id, address: address, promotedWhenReady: isPromoted))
-        case .add(let id, let address, nil, let zone, let isWitness):
-            .add(id, address: address, promotedWhenReady: isPromoted, zone: zone, isWitness: isWitness)
+        case .add(let id, let address, nil, let zone):
+            .add(id, address: address, promotedWhenReady: isPromoted, zone: zone)
         default: self
         }
     }

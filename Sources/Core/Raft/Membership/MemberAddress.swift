@@ -17,6 +17,13 @@ package struct MemberAddress: Hashable, Sendable {
         (client, peer) = (String(text[..<plus]), String(text[plus...].dropFirst()))
     }
 
+    /// The host name or IP address, which is equal for the processes of one machine. Nil if the address has no such part.
+    package var machine: String? {
+        // Clients may reach several machines through one proxy.
+        let address = peer ?? client
+        return address.lastIndex(of: ":").map { address[..<$0].lowercased() }
+    }
+
     /// The reason why this cannot be a member's address; nil if it can.
     package func fault(anyPort: Bool = false) -> String? {
         let faults = [client, peer].compactMap { $0.flatMap { MemberText.fault(ofAddress: $0, anyPort: anyPort) } }

@@ -13,8 +13,27 @@ package enum MemberText {
     /// The reason why this cannot be the name of a zone; nil if it can.
     package static func fault(ofZone name: String?) -> String? {
         if let fault = ClusterConfiguration.fault(ofZone: name) { return fault }
-        guard let name, name.unicodeScalars.contains(where: isControl) else { return nil }
-        return "a zone has a name of 1 to 64 bytes without control characters, not \(quoted(name))"
+        guard let name else { return nil }
+        if name.unicodeScalars.contains(where: isControl) {
+            return "a zone has a name of 1 to 64 bytes without control characters, not \(quoted(name))"
+        }
+        guard hasComment(name) else { return nil }
+        return "the name of the zone, \(quoted(name)), contains a comment; put the comment on a line of its own"
+    }
+
+    /// Files of variables keep a comment at the end of a line as part of the value.
+    private static func hasComment(_ name: String) -> Bool {
+        let words = name.split(whereSeparator: \.isWhitespace)
+        return ["#", ";", "//"].contains { marker in
+            words.contains { $0.hasPrefix(marker) } || words.dropLast().contains { $0.hasSuffix(marker) }
+        }
+    }
+
+    /// Says that the changed setting of a node contradicts its recorded zone, and what to do.
+    package static func problem(of id: NodeID, recordedIn recorded: String, setTo setting: String) -> String {
+        let name = setting.contains(where: \.isWhitespace) ? quoted(setting) : setting
+        return
+            "node \(id) counts for no zone: it is recorded in \(recorded), but its setting has changed to \(setting); run `raft member zone \(id) \(name)`, or restart it with the earlier setting"
     }
 
     /// The reason why this cannot be an address; nil if it can.
@@ -73,7 +92,7 @@ extension ConfigurationRequest {
         var (address, zone): (String?, String?)
         switch self {
         case .membership(.add(_, let given, _)), .membership(.changeAddress(_, let given)): address = given
-        case .add(_, let given, _, let name, _): (address, zone) = (given, name)
+        case .add(_, let given, _, let name): (address, zone) = (given, name)
         case .zone(_, let name): zone = name
         case .membership, .preferredZone, .durableZones, .version, .programVersion, .standby: break
         }

@@ -51,15 +51,12 @@ enum MembershipChange {
         var policy = configuration.policy
         switch request {
         case .membership: return .unchanged  // Handled above.
-        case .add(let id, let address, let isPromoted, let zone, let isWitness):
+        case .add(let id, let address, let isPromoted, let zone):
             return adding(
-                .init(
-                    id: id, address: address, isPromotedWhenReady: isPromoted ?? false, zone: zone, isWitness: isWitness
-                ),
-                configuration)
+                .init(id: id, address: address, isPromotedWhenReady: isPromoted ?? false, zone: zone), configuration)
         case .zone(let id, let zone): return changing(id, configuration) { $0.zone = zone }
         case .preferredZone(let zone):
-            if let zone, !configuration.members.contains(where: { $0.zone == zone }) {
+            if let zone, !configuration.members.contains(where: { ZoneID.areSame($0.zone, zone) }) {
                 let known =
                     configuration.zones.isEmpty
                     ? "no zones are recorded; name them with `raft member zone`"
@@ -214,6 +211,17 @@ enum MembershipChange {
         return next(made(configuration.voterSets, configuration, leaving: configuration.leaving, policy: policy))
     }
 
+    /// The same configuration, joint or not, with other zones for some members.
+    static func correcting(_ zones: [NodeID: String], in configuration: ClusterConfiguration) -> Outcome {
+        let members = configuration.members.map { member in
+            var member = member
+            member.zone = zones[member.id] ?? member.zone
+            return member
+        }
+        if members == configuration.members { return .unchanged }
+        return made(configuration.voterSets, configuration, members: members, leaving: configuration.leaving)
+    }
+
     private static func next(_ outcome: Outcome) -> ClusterConfiguration? {
         if case .next(let configuration) = outcome { configuration } else { nil }
     }
@@ -230,13 +238,6 @@ enum MembershipChange {
                 RaftError(
                     .invalidConfiguration,
                     "node \(new.id) is a member already, at \(known.address); change its address instead"))
-        }
-        guard known.isWitness || !new.isWitness else {
-            return .refused(
-                RaftError(
-                    .invalidConfiguration,
-                    "node \(new.id) is a member with data; to make it a witness, remove it, and add it again with an empty data directory"
-                ))
         }
         return changing(new.id, configuration) { $0.zone = new.zone ?? $0.zone }
     }

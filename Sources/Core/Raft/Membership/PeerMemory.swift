@@ -3,9 +3,9 @@
 /// If a member loses its disk and returns empty under its old id, it must not be taken for the node that made promises
 /// under that id (Vanlightly, "How to lose messages on a Kafka cluster": the same holds for Raft).
 ///
-/// The node stores three more values here. Under its own id, it remembers that its log began with entries from a leader.
-/// Under id 0, which no node has, it stores the id of the cluster's history. Under the highest id, it remembers that a
-/// leader has contradicted its committed entries.
+/// The node stores more values here, and may replace them. Under its own id, it remembers that its log began with entries
+/// from a leader. Under ids that no node has, it stores the id of the cluster's history, its zone, whether it is a
+/// witness, and that a leader has contradicted its committed entries.
 public protocol PeerMemory: AnyObject, Sendable {
     /// Returns the first incarnation of `node` that this node accepted, or nil if there is none. Can be called on any
     /// thread.
@@ -16,6 +16,14 @@ public protocol PeerMemory: AnyObject, Sendable {
     ///
     /// - Throws: If the incarnation cannot be stored. The peer is then refused.
     func remember(_ incarnation: Incarnation, of node: NodeID) throws
+}
+
+// The keys of a ``PeerMemory`` that are no members. They end with "zone" and "witn" in ASCII.
+extension NodeID {
+    /// The fingerprint of the node's ``ZoneSetting``.
+    package static let zoneKey = NodeID(0xFFFF_FFFF_7A6F_6E65 as UInt64)
+    /// The node's own incarnation, once that has stored entries as a witness.
+    package static let witnessKey = NodeID(0xFFFF_FFFF_7769_746E as UInt64)
 }
 
 /// A peer memory for nodes that keep their log in memory, too.

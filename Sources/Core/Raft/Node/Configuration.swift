@@ -59,9 +59,10 @@ public struct Configuration: Sendable {
     }
 
     /// The data center, rack or cloud zone of this node. The name has 1 to 64 bytes, no control or invisible
-    /// characters, and no space at either end.
+    /// characters, no space at either end, and no comment. Case and punctuation do not distinguish zones.
     ///
-    /// The leader records it in the cluster's configuration. A zone that is already recorded for this member wins. See
+    /// The leader records it in the cluster's configuration, unless that has a zone for this member. If the setting changes
+    /// later and contradicts the record, the member counts for no zone until one of them is corrected. See
     /// `docs/operations/data-centers.md`.
     public var zone: String?
     /// How much faster or slower than real time the clock of any member may run, in millionths: 0 to 500,000. Only

@@ -4,8 +4,8 @@ public struct CopyStatus: Sendable, Hashable {
     public var holders: [NodeID]
     /// How many voters with data hold a write when it is acknowledged and none of them is absent.
     public var usualCount: Int
-    /// The voters with data for which a witness may stand in: they have been silent for an election timeout, or store
-    /// nothing.
+    /// The voters with data for which a witness may stand in: they have been silent for an election timeout, store
+    /// nothing, or take seconds for each sync.
     public var absent: [NodeID]
     /// The voters with data that answer but lack acknowledged writes. After an absence, a witness stands in
     /// for them until they are near the end of the log.

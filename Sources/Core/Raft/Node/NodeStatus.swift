@@ -44,8 +44,10 @@ public struct NodeStatus: Sendable {
     )
     /// Whether this node is a replica of an idle group on a host, and neither sends nor expects heartbeats.
     public var isResting = false
-    /// Whether this node has been removed from the cluster. It no longer takes part and can be stopped.
+    /// Whether this node has been removed from the cluster. It serves nothing, and can be stopped.
     public var isRemoved: Bool
+    /// On a leader: the new settings of the members that contradict their recorded zones, and so count for none.
+    package var changedZones: [NodeID: String] = [:]
     /// On a leader: the progress of each other member. At most one heartbeat interval old.
     public var peers: [PeerStatus] = []
     /// The members that this node reaches. Nil if it neither leads nor follows, or if ``LinkWatch`` is off.

@@ -44,18 +44,18 @@ extension RaftNode {
                 ifUnchangedSince: seen, timeout: timeout)
         }
 
-        /// Adds a node as a learner, and records in the same entry where it runs and whether it is a witness.
+        /// Adds a node as a learner, and records in the same entry where it runs.
         ///
         /// Without that, the leader records what the node says about itself, in a later entry. Until then the node counts
         /// for no zone.
         ///
         /// - Throws: The same errors as ``add(_:at:blocking:promotedWhenReady:ifUnchangedSince:timeout:)``.
         public func add(
-            _ id: NodeID, at address: String, zone: String?, isWitness: Bool = false, blocking: Bool = false,
+            _ id: NodeID, at address: String, zone: String?, blocking: Bool = false,
             promotedWhenReady: Bool? = nil, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
         ) async throws(RaftError) {
             let request = ConfigurationRequest.add(
-                id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)
+                id, address: address, promotedWhenReady: promotedWhenReady, zone: zone)
             try await complete(request, blocking, false, seen, timeout)
         }
 

@@ -11,13 +11,28 @@ package final class ServingGate: Sendable {
         /// Serve nothing until ``repaired``.
         case outvoted
         case repaired
+        /// Serve nothing, until this is set to nil.
+        case removed(Removal?)
+    }
+
+    /// The node is no longer a member, so its state and its permissions grow old.
+    struct Removal: Hashable, Sendable {
+        /// Lets a client that knows only this node find the cluster.
+        var leader: LeaderHint?
+    }
+
+    /// The floor that the rules have set, and the reasons to keep the gate closed all the same.
+    private struct Wanted {
+        var floor = UInt64.max
+        var hold: String?
+        var removal: Removal?
     }
 
     private let id: NodeID
     private let applied = Atomic<UInt64>(0)
     private let floor = Atomic<UInt64>(.max)
-    /// The floor that the rules have set, and why the host keeps the gate closed all the same.
-    private let wanted = Locked<(floor: UInt64, hold: String?)>((.max, nil))
+    private let wanted = Locked(Wanted())
+    private let removalObservers = Locked<[@Sendable () -> Void]>([])
     private let isWrong = Atomic(false)
     private let isFounding = Atomic(false)
     private let explanation = Locked<String?>(nil)
@@ -31,11 +46,22 @@ package final class ServingGate: Sendable {
 
     /// The answer to every call of a client; nil if calls are accepted. An initial member accepts them from its first start,
     /// so that they can wait for the first election. It refuses only reads that ask no leader.
-    package var refusal: RaftError? { isOpen || (isFounding.load(ordering: .acquiring) && !isHeld) ? nil : error }
+    package var refusal: RaftError? {
+        guard !isOpen else { return nil }
+        if let removal { return removal }
+        return isFounding.load(ordering: .acquiring) && !isHeld ? nil : error
+    }
+
+    /// The answer to every call, also of the node's own program, once the node was removed; otherwise nil.
+    var removal: RaftError? {
+        guard !isOpen, let removal = wanted.withLock({ $0.removal }) else { return nil }
+        return RaftError(removed: id, leader: removal.leader)
+    }
 
     /// The answer to a read; nil if it may begin. A read that asks the leader waits for an entry above the floor anyway.
     package func refusal(of consistency: ReadConsistency) -> RaftError? {
         guard !isOpen else { return nil }
+        if let removal { return removal }
         switch consistency {
         case .local, .atLeast: return error
         case .linearizable, .lease, .noOlderThan: return isOutvoted ? error : nil
@@ -46,6 +72,7 @@ package final class ServingGate: Sendable {
     package var reason: String? { isOpen ? nil : obstacle }
 
     private var obstacle: String {
+        if removal != nil { return "it was removed from the cluster" }
         if isOutvoted { return "its state differs from that of most members, and it waits for the leader's snapshot" }
         if let hold = wanted.withLock({ $0.hold }) { return hold }
         if let text = explanation.withLock({ $0 }) { return text }
@@ -61,15 +88,19 @@ package final class ServingGate: Sendable {
     /// Sets who is told when the state is outvoted, and when it has been replaced. Runs on the node's loop.
     package func onVerdict(_ body: @escaping @Sendable (_ isOutvoted: Bool) -> Void) { verdicts.set(body) }
 
+    /// Adds an observer of the node's removal. Runs on the node's loop.
+    func onRemoval(_ body: @escaping @Sendable () -> Void) { removalObservers.withLock { $0.append(body) } }
+
     package var isHeld: Bool { wanted.withLock { $0.hold != nil } }
 
     /// Keeps the gate closed for a reason of the host, until this is called with nil.
     package func hold(because reason: String?) { change { $0.hold = reason } }
 
-    private func change(_ body: (inout (floor: UInt64, hold: String?)) -> Void) {
+    private func change(_ body: (inout Wanted) -> Void) {
         wanted.withLock { wanted in
             body(&wanted)
-            floor.store(wanted.hold == nil ? wanted.floor : .max, ordering: .releasing)
+            let isClosed = wanted.hold != nil || wanted.removal != nil
+            floor.store(isClosed ? .max : wanted.floor, ordering: .releasing)
         }
     }
 
@@ -93,6 +124,28 @@ package final class ServingGate: Sendable {
         case .repaired:
             verdicts(false)
             begin(.withinLog)
+        case .removed(let removal):
+            change { $0.removal = removal }
+            guard removal != nil else { return }
+            for observer in removalObservers.withLock({ $0 }) { observer() }
         }
+    }
+}
+
+extension NodeState {
+    /// Closes the gate of a removed node. Called at the end of each step.
+    mutating func reportRemoval(_ effects: inout Effects) {
+        guard isRemoved || reportedRemoval != nil else { return }
+        let removal = isRemoved ? ServingGate.Removal(leader: leaderHint) : nil
+        guard removal != reportedRemoval else { return }
+        reportedRemoval = removal
+        effects.add(.setGate(.removed(removal)))
+    }
+}
+
+extension RaftError {
+    /// The refusal of a node that was removed. Clients go on to another member.
+    init(removed id: NodeID, leader: LeaderHint? = nil) {
+        self.init(.notLeader, "node \(id) was removed from the cluster; call another member", leader: leader)
     }
 }

@@ -85,6 +85,8 @@ final class RoleRunner<Rules: RoleRules> {
         state.serveIndexReads(&effects)
         state.keepHistoryID(&effects)
         if state.survey.nextQuestion != nil { state.continueSurvey(&effects) }
+        if state.zoneSetting != .remembered { state.rememberZoneSetting(&effects) }
+        state.reportRemoval(&effects)
         if state.floor != nil { state.seekFloor(&effects) }
         if !state.traces.isEmpty { state.noteTraces(&effects) }
         state.reviewWaiver(&effects)

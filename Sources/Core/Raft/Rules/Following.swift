@@ -289,8 +289,9 @@ enum Following {
             term: state.currentTerm, stream: request.stream, round: request.round, isRejected: false,
             mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: state.room.ofDisk != nil,
             digest: state.digests.newest,
-            zone: state.unrecordedZone,
+            zone: state.namedZone,
             acceptsRelayed: path.isReusable)
+        reply.hasChangedZone = state.zoneSetting == .changed
         reply.isWitness = state.settings.environment.isWitness
         reply.isTrapped = state.room.trap != nil
         reply.neededState = state.neededState

@@ -289,8 +289,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
 
     private func snapshotSource(_ configuration: ClusterConfiguration, _ id: LogID) throws -> SnapshotBuilder.Source {
-        // A recorded witness gets no commands, so what it has applied before is out of date.
-        let isEmpty = settings.environment.isWitness && configuration.isWitness(settings.id)
+        // A witness gets no commands, so whatever its state machine holds is out of date.
+        let isEmpty = settings.environment.isWitness
         let version = configuration.policy.applicationVersion
         // A state with objects is encoded at once.
         let state =

@@ -91,10 +91,10 @@ enum Message: Sendable {
 
         // From the StreamSupervisor.
         /// A replication stream has opened, to this incarnation of the peer. Zero if the transport does not report
-        /// incarnations, and nil if it does not report versions.
+        /// incarnations, and nil if it does not report the hello.
         case streamStarted(
             NodeID, StreamID, incarnation: Incarnation = Incarnation(rawValue: 0), versions: SupportedVersions? = nil,
-            isWitness: Bool = false)
+            isWitness: Bool? = false)
         case streamEnded(NodeID, StreamID, reason: String)
         /// The entries of an append message were read from disk and sent.
         case appendRead(ReadAppend)

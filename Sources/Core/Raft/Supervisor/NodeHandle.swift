@@ -135,6 +135,21 @@ final class NodeHandle: PeerReceiver, Sendable {
         }
     }
 
+    func hasBeenWitness(_ incarnation: Incarnation) -> Bool { peers.incarnation(of: .witnessKey) == incarnation }
+
+    func rememberWitness() throws(RaftError) {
+        do { try peers.remember(hello.incarnation, of: .witnessKey) } catch {
+            throw RaftError(.storage, "cannot record on disk that this node is a witness: \(error)")
+        }
+    }
+
+    /// See ``ZoneSetting``.
+    var rememberedZone: UInt64? { peers.incarnation(of: .zoneKey)?.rawValue }
+
+    func rememberZone(_ fingerprint: UInt64) throws {
+        try peers.remember(Incarnation(rawValue: fingerprint), of: .zoneKey)
+    }
+
     // MARK: Watching
 
     /// Reports the current status to `watcher`, and then each change, until the watcher or the node ends.

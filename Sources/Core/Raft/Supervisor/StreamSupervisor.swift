@@ -55,7 +55,7 @@ actor StreamSupervisor {
             tellLeader(
                 .streamStarted(
                     stream.peer, stream.id, incarnation: incarnation, versions: hello?.versions,
-                    isWitness: hello?.isWitness == true))
+                    isWitness: hello?.isWitness))
         case .sentFromDisk(let append):
             tellLeader(.appendRead(append))
         case .failed(let reason):

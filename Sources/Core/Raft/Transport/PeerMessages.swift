@@ -237,8 +237,11 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var capacity: UInt64 = 0
     /// The newest digest of the sender's state, or nil if it has none.
     package var digest: StateDigest?
-    /// The sender's zone, as long as its configuration has none for it. On a host, also while that has another one.
+    /// The sender's zone, while its configuration has none for it or its setting has changed. On a host, also while the
+    /// configuration has another one.
     package var zone: String?
+    /// Whether ``zone`` is a changed setting; see ``ZoneSetting``.
+    package var hasChangedZone = false
     /// Whether the leader's entries may come through a relay in the sender's zone.
     package var acceptsRelayed: Bool
     /// Whether the sender is a witness.

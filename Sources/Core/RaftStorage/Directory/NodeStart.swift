@@ -119,7 +119,8 @@ package struct NodeStart {
         let newest = try ClusterConfiguration.newest(log.configurations, snapshot: snapshot)
         let incarnation = directory.identity.incarnation
         let (addresses, areOld) = try newAddresses(log.configurations, snapshot: snapshot)
-        try checkWitness(incarnation, in: newest)
+        let hasBeenWitness = (try? directory.peers())?.incarnation(of: .witnessKey) == incarnation
+        if !hasBeenWitness { try checkWitness(incarnation, in: newest) }
         try checkData(incarnation, in: newest, snapshot: snapshot)
         if settings.environment.isWitness { notes += try dropRestoredState(directory) }
         settings.addresses.merge(addresses) { own, _ in own }
@@ -172,9 +173,6 @@ package struct NodeStart {
 
     /// Checks that a member with data is not started as a witness by mistake. The cluster would record that, and the member
     /// would get no data from then on, not even after another start with its data.
-    ///
-    /// The cluster records the incarnation of a new member first, so a witness may start again before. Only a restored one
-    /// that is killed between the two records is refused, too, and must be added again.
     package func checkWitness(_ incarnation: Incarnation, in newest: ClusterConfiguration?) throws(RaftError) {
         guard settings.environment.isWitness, let newest, newest.isVoter(id), let member = newest.member(id),
             !member.isWitness
@@ -205,18 +203,9 @@ package struct NodeStart {
 
     /// What an operator should know when a node starts with these settings on the data of this cluster.
     package func warnings(_ incarnation: Incarnation, in newest: ClusterConfiguration?) -> [String] {
-        guard let newest else { return [] }
-        if newest.isRemoved(id, incarnation) {
-            return [
-                "node \(id) was removed from the cluster, and this is its old data; stop it, or add it again with an empty data directory"
-            ]
-        }
-        guard let wanted = settings.zone, let recorded = newest.zone(of: id), wanted != recorded else { return [] }
-        let name = usesFlags ? "--zone" : "zone"
-        var remedy = "run `raft member zone \(id) \(wanted)`"
-        if starter == .program { remedy += " or membership.setZone(of: \(id), to: \"\(wanted)\") at the leader" }
+        guard newest?.isRemoved(id, incarnation) == true else { return [] }
         return [
-            "\(name) \(wanted) has no effect, because the cluster has node \(id) in zone \(recorded); \(remedy), or correct \(name)"
+            "node \(id) was removed from the cluster, and this is its old data; stop it, or add it again with an empty data directory"
         ]
     }
 

@@ -29,8 +29,8 @@ public final class PeerFile: PeerMemory {
         known = Locked(try Self.decode(try file.bytes(0..<(try file.size())), path: path))
     }
 
-    /// The number of remembered members. The entry of node 0 holds the id of the cluster's history and does not count.
-    var count: Int { known.withLock { $0.keys.count { $0 != 0 } } }
+    /// The number of remembered members, without the other values of a ``PeerMemory``.
+    var count: Int { known.withLock { $0.keys.count { ![0, .zoneKey, .witnessKey].contains($0) } } }
 
     public func incarnation(of node: NodeID) -> Incarnation? { known.withLock { $0[node] } }
 

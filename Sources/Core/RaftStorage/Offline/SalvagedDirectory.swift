@@ -117,6 +117,7 @@ struct SalvagedDirectory {
             $0.isWitness && $0.incarnation ?? log.identity.incarnation == log.identity.incarnation
         }
         guard snapshots.allSatisfy({ $0.manifest.unfitnessAsBackup == nil }) else { return false }
+        guard peers?.incarnation(of: .witnessKey) != log.identity.incarnation else { return false }
         guard !isWitness, log.identity.cluster == other.log.identity.cluster else { return false }
         return sharesHistory(with: other) ?? (knows(other.log.identity) || other.knows(log.identity))
     }

@@ -126,7 +126,7 @@ public final class NodeService: Sendable {
             shared.loop, wanted.node.environment.isWitness, DiskBudget(of: shared.directory.path)
         )
         let state = wanted.directory + "/state"
-        // A witness may still have keys from before it was recorded.
+        // A witness may still have keys that a leader of 0.8.0 has sent before recording it.
         if base.snapshot?.byteCount == 0 { try KeyValueMachine.erase(directory: state) }
         var (source, past) = (
             RebuildSource(in: wanted.directory, purged: base.recovered.purged.index), StateFloor.Past.withinLog

@@ -443,13 +443,13 @@ final class WatchHub: Sendable {
     private func checkInOrder() {
         waitingForMemory.removeEnded()
         let status = node.status
-        let hasLeader = status.leader != nil && !status.isRemoved
+        let hasLeader = status.leader != nil
         let ending = state.withLock { state -> [(Watcher, RPCStatus)] in
             state.leaderlessTicks = hasLeader && !state.isCutOff ? 0 : state.leaderlessTicks + 1
             state.recentPages = []
             return state.all.compactMap { watcher in
                 if let error = node.gate.refusal { return (watcher, RPCStatus(error)) }
-                if state.leaderlessTicks >= Self.maximumLeaderlessTicks, watcher.observer == nil || status.isRemoved {
+                if state.leaderlessTicks >= Self.maximumLeaderlessTicks, watcher.observer == nil {
                     return (watcher, Self.noLeader)
                 }
                 guard watcher.work.phase == .behind(isRead: false) || watcher.work.phase == .silent else { return nil }

@@ -124,10 +124,14 @@ struct  Raft__Admin__V1__Member
    * The address of its separate listener for members; empty if it has none.
    */
   char *peer_address;
+  /*
+   * Only on the leader: the member's new setting, if that contradicts its zone. It then counts for none.
+   */
+  char *changed_zone;
 };
 #define RAFT__ADMIN__V1__MEMBER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__member__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
+    , 0, (char *)protobuf_c_empty_string, 0, 0, RAFT__ADMIN__V1__LEADERSHIP_PREFERENCE__ORDINARY, 0, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 /*
@@ -685,11 +689,10 @@ struct  Raft__Admin__V1__AddMember
    * Recorded by the entry that adds the member.
    */
   char *zone;
-  protobuf_c_boolean is_witness;
 };
 #define RAFT__ADMIN__V1__ADD_MEMBER__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__add_member__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , 0, (char *)protobuf_c_empty_string, 0, 0, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__PromoteWhenReady

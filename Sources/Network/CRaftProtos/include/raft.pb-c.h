@@ -427,9 +427,14 @@ struct  Raft__Peer__V1__HeartbeatReply
    */
   uint32_t digest_scope;
   /*
-   * The node's zone, as long as the configuration has none for it. On a host, also while that has another one.
+   * The node's zone, while the configuration has none for it or its setting has changed. On a host, also while the
+   * configuration has another one.
    */
   char *zone;
+  /*
+   * Whether the zone is a changed setting. If that contradicts the record, the node counts for no zone.
+   */
+  protobuf_c_boolean has_changed_zone;
   /*
    * Whether the leader's entries may come through a neighbour of the node.
    */
@@ -498,7 +503,7 @@ struct  Raft__Peer__V1__HeartbeatReply
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0 }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

@@ -83,6 +83,7 @@ extension MemberStatus.Member: MappedMessage {
             isPromotedWhenReady: field.value(isPromotedWhenReady, &message.promoted_when_ready))
         peerAddress = field.value(old.peerAddress, &message.peer_address)
         zone = field.value(old.zone, &message.zone)
+        changedZone = field.value(old.changedZone, &message.changed_zone)
         isWitness = field.value(old.isWitness, &message.is_witness)
         isStandby = field.value(old.isStandby, &message.is_standby)
     }

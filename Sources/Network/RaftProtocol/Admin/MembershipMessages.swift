@@ -31,10 +31,10 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         message.force = forced ? 1 : 0
         switch request {
         case .membership(let request): Self.set(request, waiting: waiting, &message, arena)
-        case .add(let id, let address, let isPromoted, let zone, let isWitness):
+        case .add(let id, let address, let isPromoted, let zone):
             Self.set(
                 .add(id, address: address, promotedWhenReady: isPromoted), waiting: waiting, zone: zone,
-                isWitness: isWitness, &message, arena)
+                &message, arena)
         case .zone(let id, let zone):
             var field = emptyMessage(raft__admin__v1__place_member__init)
             field.id = id.rawValue
@@ -71,7 +71,7 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
     }
 
     private static func set(
-        _ request: MembershipRequest, waiting: Bool, zone: String? = nil, isWitness: Bool = false,
+        _ request: MembershipRequest, waiting: Bool, zone: String? = nil,
         _ message: inout Raft__Admin__V1__ChangeMembershipRequest, _ arena: borrowing MessageArena
     ) {
         switch request {
@@ -90,7 +90,6 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
         case .add(let id, let address, let isPromoted):
             var field = emptyMessage(raft__admin__v1__add_member__init)
             field.zone = arena.string(zone ?? "")
-            field.is_witness = isWitness ? 1 : 0
             field.id = id.rawValue
             field.address = arena.string(address)
             field.wait = waiting ? 1 : 0
@@ -148,11 +147,9 @@ package struct ChangeMembershipRequest: Hashable, Sendable {
                 let isPromoted = field.has_promotion == 0 ? nil : field.promoted_when_ready != 0
                 let zone = ProtobufCodec.string(field.zone)
                 request =
-                    zone.isEmpty && field.is_witness == 0
+                    zone.isEmpty
                     ? .membership(.add(id, address: address, promotedWhenReady: isPromoted))
-                    : .add(
-                        id, address: address, promotedWhenReady: isPromoted, zone: zone.isEmpty ? nil : zone,
-                        isWitness: field.is_witness != 0)
+                    : .add(id, address: address, promotedWhenReady: isPromoted, zone: zone)
             case RAFT__ADMIN__V1__CHANGE_MEMBERSHIP_REQUEST__CHANGE_PROMOTE_WHEN_READY:
                 let field = message.promote_when_ready.pointee
                 request = .membership(.promoteWhenReady(NodeID(field.id), field.wanted != 0))

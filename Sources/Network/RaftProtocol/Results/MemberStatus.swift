@@ -17,6 +17,8 @@ public struct MemberStatus: Hashable, Sendable {
         public let isPromotedWhenReady: Bool
         /// The data center, rack or cloud zone of the member; nil if it is not known.
         public var zone: String?
+        /// On the leader: the member's new setting, if that contradicts ``zone``. The member then counts for no zone.
+        package var changedZone: String?
         /// Whether the member is a witness: it votes, but keeps no data and never leads.
         public var isWitness = false
         /// Whether the learner replaces a silent voter of its zone.

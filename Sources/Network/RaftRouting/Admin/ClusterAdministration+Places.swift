@@ -4,7 +4,7 @@ internal import RaftTransport
 // Where the members are, where the cluster should be led, and where it keeps its entries.
 
 extension ClusterAdministration {
-    /// Adds a node as a learner, and records in the same entry where it runs and whether it is a witness. If the node is a
+    /// Adds a node as a learner, and records in the same entry where it runs. If the node is a
     /// member already, only its zone is set.
     ///
     /// Needs a certificate of role `admin`.
@@ -13,7 +13,6 @@ extension ClusterAdministration {
     ///   - id: the id of the new node.
     ///   - address: its address, as the transport expects it.
     ///   - zone: nil for the zone with which the node is started.
-    ///   - isWitness: whether the node stores only the ids of entries.
     ///   - promotedWhenReady: whether the node gets a vote once it has caught up; nil for the leader's setting.
     ///   - waiting: whether to wait until the node has caught up and can be promoted.
     ///   - seen: makes the change only if the members are still those of this entry.
@@ -21,13 +20,12 @@ extension ClusterAdministration {
     /// - Throws: ``RaftClientError/Code/outcomeUnknown`` also if the node was added, but its zone is not confirmed, or it
     ///   has not caught up in time.
     public func addMember(
-        _ id: NodeID, at address: String, zone: String? = nil, isWitness: Bool = false, promotedWhenReady: Bool? = nil,
+        _ id: NodeID, at address: String, zone: String? = nil, promotedWhenReady: Bool? = nil,
         waiting: Bool = false, ifUnchangedSince seen: LogID? = nil, timeout: Duration? = nil
     ) async throws(RaftClientError) {
         let deadline = clock.now + (timeout?.bounded ?? router.options.timeout)
         func timeLeft() -> Duration { max(deadline - clock.now, .milliseconds(1)) }
-        let request = ConfigurationRequest.add(
-            id, address: address, promotedWhenReady: promotedWhenReady, zone: zone, isWitness: isWitness)
+        let request = ConfigurationRequest.add(id, address: address, promotedWhenReady: promotedWhenReady, zone: zone)
         // The wait is a call of its own, so that its timeout is told from a node that was not added.
         try await change(request, ifUnchangedSince: seen, timeout: timeLeft())
         if let zone {

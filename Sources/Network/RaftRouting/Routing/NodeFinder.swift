@@ -160,7 +160,7 @@ package final class NodeFinder {
         route.asked(endpoint)
         errors.note(status, at: endpoint)
         client.note(status, from: endpoint, purpose)
-        // Members that have data never refuse such a read for this reason. It is a witness.
+        // Members that have data never refuse such a read for this reason. It is a witness, or was removed.
         if route.servers == .anyNode, status.detail?.kind == .notLeader {
             client.directory.withLock { $0.hasNoData(endpoint) }
         }

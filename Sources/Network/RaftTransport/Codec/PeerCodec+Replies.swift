@@ -61,6 +61,7 @@ extension PeerCodec {
             }
             (body.is_backlogged, body.capacity) = (heartbeat.isBacklogged ? 1 : 0, heartbeat.capacity)
             body.digest = heartbeat.digest?.value ?? 0
+            body.has_changed_zone = heartbeat.hasChangedZone ? 1 : 0
             body.is_witness = heartbeat.isWitness ? 1 : 0
             body.needed_state = heartbeat.neededState?.rawValue ?? 0
             body.last_applied = heartbeat.lastApplied?.rawValue ?? 0
@@ -212,6 +213,7 @@ extension PeerCodec {
                     reply.digest = StateDigest(index: LogIndex(body.coded_digest_index), value: body.digest)
                     reply.digest?.scope = body.digest_scope
                 }
+                reply.hasChangedZone = body.has_changed_zone != 0
                 reply.isWitness = body.is_witness != 0
                 reply.pauseMilliseconds = UInt16(clamping: body.pause_milliseconds)
                 reply.writeMilliseconds = UInt16(clamping: body.write_milliseconds)

@@ -68,9 +68,6 @@ final class GroupService<Engine: ServingEngine>: Sendable {
             return table.serve(call, as: request.method, request.request)
         }
         let change = try ChangeMembershipRequest(decoding: request.request).request
-        if case .add(let id, _, _, _, isWitness: true) = change {
-            throw RPCStatus(refusing: "a host runs no witnesses; add host \(id) without --witness")
-        }
         guard group.node.withStatus({ $0.role == .leader }), case .add(let id, let address, _)? = change.membership
         else { return table.serve(call, as: request.method, request.request) }
         let prepared = HostCall { result in

@@ -63,7 +63,7 @@ package enum SettingTable {
                     let zone = try $1.zone($1.text)
                     ($0.process.node.zone, $0.host.zone) = (zone, zone)
                 },
-                "The data center, rack or cloud zone of this node, such as paris. A cluster without actors records the first one; later, change it with `raft member zone`."
+                "The data center, rack or cloud zone of this node, such as paris. A cluster without actors records the first one; confirm a later change with `raft member zone`."
             ),
             Setting(
                 "--witness", .node, .on { $0.process.node.environment.isWitness = true },

@@ -1,7 +1,9 @@
 internal import Raft
 
-/// Decides which hosts hold the groups of a ``GroupLayout``: `replicaCount` healthy voters in as many zones as possible, and
-/// then about as many on each host. No move leaves a group less safe, by `MoveSafety`.
+/// Decides which hosts hold the groups of a ``GroupLayout``: `replicaCount` healthy voters in as many zones as possible, then
+/// on as many machines as possible, and then about as many on each host.
+///
+/// No move leaves a group less safe, by `MoveSafety`.
 ///
 /// It remembers nothing. Each step follows from what is observed, so it continues from any state, whoever has made that.
 struct PlacementRules {
@@ -18,6 +20,8 @@ struct PlacementRules {
         var id: NodeID
         /// A host without one is a zone of its own.
         var zone: String?
+        /// Equal for the hosts of one machine. A host without one is a machine of its own.
+        var machine: String?
         var condition = Condition.fit
         /// Whether the last move to it has failed. A repair then prefers any other host.
         var hasFailed = false
@@ -62,14 +66,17 @@ struct PlacementRules {
     private let hosts: [NodeID: Host]
     private let fit: [NodeID]
     private let replicaCount: Int
-    private let leaderZones: Set<String>
+    private let zones: [NodeID: ZoneID]
+    private let leaderZones: Set<ZoneID>
     /// Without one, most moves need no check.
     private let hasUnreachedHost: Bool
 
     init(hosts: [Host], replicaCount: Int, leaderZones: Set<String> = []) {
         self.hosts = Dictionary(hosts.map { ($0.id, $0) }) { first, _ in first }
         fit = hosts.filter { $0.condition == .fit }.map(\.id).sorted()
-        (self.replicaCount, self.leaderZones) = (replicaCount, leaderZones)
+        zones = self.hosts.compactMapValues { $0.zone.map(ZoneID.init) }
+        self.replicaCount = replicaCount
+        self.leaderZones = Set(leaderZones.map(ZoneID.init))
         hasUnreachedHost = hosts.contains { !$0.unreached.isEmpty }
     }
 
@@ -248,15 +255,22 @@ struct PlacementRules {
         return member
     }
 
-    /// Two for each pair of voters in one zone, and one if none is where leaders should be.
+    /// A pair of voters in one zone outweighs all pairs on one machine, and such a pair outweighs that no voter is where
+    /// leaders should be.
     private func cost(of voters: [NodeID]) -> Int {
-        let zones = voters.compactMap { hosts[$0]?.zone }
-        let pairCount = zones.indices.reduce(0) { sum, at in sum + zones[..<at].count { $0 == zones[at] } }
-        return 2 * pairCount + (leaderZones.isDisjoint(with: zones) ? 1 : 0)
+        let zones = voters.compactMap { self.zones[$0] }
+        let machines = voters.compactMap { hosts[$0]?.machine }
+        let sharing = Self.pairCount(in: zones) * voters.count * voters.count + Self.pairCount(in: machines)
+        return 2 * sharing + (leaderZones.isDisjoint(with: zones) ? 1 : 0)
+    }
+
+    /// How many pairs of equal places there are.
+    private static func pairCount(in places: [some Equatable]) -> Int {
+        places.indices.reduce(0) { sum, at in sum + places[..<at].count { $0 == places[at] } }
     }
 
     private func zoneCount(of members: [NodeID]) -> Int {
-        let zones = members.compactMap { hosts[$0]?.zone }
+        let zones = members.compactMap { self.zones[$0] }
         return Set(zones).count + members.count - zones.count
     }
 }

@@ -95,6 +95,7 @@ actor Planner<Machine: StateMachine>: HostActor {
         }
         func host(_ id: NodeID, _ beat: HostBeat?, answers: Bool) -> PlacementRules.Host {
             var host = PlacementRules.Host(id: id, zone: beat?.zone, condition: .unfit)
+            host.machine = beat.flatMap { MemberAddress($0.address).machine }
             if beat?.isRetired == true || directory.isRetiring(id) || isLong(stalledSince[id]) {
                 host.condition = .leaving
             } else if isFounding || answers && beat?.groupCount == layout.names.count && beat?.isDraining == false {

@@ -98,7 +98,7 @@ struct LeaderSteps<Machine: StateMachine>: HostPart {
                     // Its zone may be the only one left for a copy of the entry that adds it.
                     let zone = connections.beat(of: target)?.zone
                     change(
-                        name, .add(target, address: address, promotedWhenReady: false, zone: zone, isWitness: false),
+                        name, .add(target, address: address, promotedWhenReady: false, zone: zone),
                         since: entry, answer)
                 case .change(let request): change(name, .membership(request), since: entry, answer)
                 case .join(let replaced):

@@ -17,7 +17,7 @@ struct BalanceRules {
         init(_ id: NodeID, _ beat: HostBeat, leaderZones: Set<String>) {
             self.id = id
             unreachable = beat.unreachable
-            let isInZone = leaderZones.isEmpty || beat.zone.map(leaderZones.contains) == true
+            let isInZone = leaderZones.isEmpty || leaderZones.contains { ZoneID.areSame($0, beat.zone) }
             rank = beat.isDraining ? 2 : isInZone ? 0 : 1
             leaderCount = min(beat.leaderCount, 1 << 30)
         }

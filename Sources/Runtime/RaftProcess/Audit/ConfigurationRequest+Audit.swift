@@ -5,8 +5,8 @@ extension ConfigurationRequest {
     package var action: String {
         switch self {
         case .membership(let request): request.action
-        case .add(let id, let address, _, let zone, let isWitness):
-            "add \(isWitness ? "witness" : "member") \(id) at \(address)" + (zone.map { " in zone \($0)" } ?? "")
+        case .add(let id, let address, _, let zone):
+            "add member \(id) at \(address)" + (zone.map { " in zone \($0)" } ?? "")
         case .zone(let id, let zone): "set the zone of member \(id) to \(zone ?? "none")"
         case .preferredZone(let zone): "set the leader's zone to \(zone ?? "none")"
         case .durableZones(let count): "require copies in \(count) zones"

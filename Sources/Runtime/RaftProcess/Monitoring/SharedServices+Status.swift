@@ -94,6 +94,7 @@ extension MemberStatus {
                     isPromotedWhenReady: member.isPromotedWhenReady)
                 shown.peerAddress = address.peer
                 shown.zone = member.zone
+                shown.changedZone = status.changedZones[member.id]
                 shown.isWitness = member.isWitness
                 shown.isStandby = member.isStandby
                 return shown

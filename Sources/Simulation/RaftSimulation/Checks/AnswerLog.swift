@@ -17,6 +17,9 @@ struct AnswerLog {
         /// Whether it says that its disk is full, and until when it did.
         var isFull = false
         var fullAt: Int64?
+        /// Since when it has said that its writes take seconds, and when it last had done so for long.
+        var slowSince: Int64?
+        var slowAt: Int64?
     }
 
     let term: Term
@@ -72,6 +75,8 @@ struct AnswerLog {
             peer.stream = heartbeat.stream
             if heartbeat.isFull || peer.isFull { peer.fullAt = now }
             peer.isFull = heartbeat.isFull
+            if isSlow(peer, now: now) { peer.slowAt = now }
+            peer.slowSince = heartbeat.writeMilliseconds >= 2000 ? peer.slowSince ?? now : nil
         case .append(let append):
             peer.stream = append.stream
             if case .accepted(let index) = append.outcome, index > peer.stored {
@@ -112,8 +117,11 @@ struct AnswerLog {
 
     private func mayBeAbsent(_ peer: Peer, now: Int64) -> Bool {
         let isFull = peer.isFull || peer.fullAt.map { now - $0 < Self.handling } == true
-        return isSilent(peer, now: now) || isFull || now - peer.advancedAt >= Self.stall
+        let wasSlow = isSlow(peer, now: now) || peer.slowAt.map { now - $0 < Self.handling } == true
+        return isSilent(peer, now: now) || isFull || wasSlow || now - peer.advancedAt >= Self.stall
     }
+
+    private func isSlow(_ peer: Peer, now: Int64) -> Bool { peer.slowSince.map { now - $0 >= Self.stall } ?? false }
 
     private func isSilent(_ peer: Peer, now: Int64) -> Bool {
         now - peer.answers.last > silence || now - peer.answers.first < Self.handling

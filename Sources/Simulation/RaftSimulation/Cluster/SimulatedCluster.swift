@@ -220,9 +220,7 @@ package final class SimulatedCluster {
         case .changeMembers(let asked, .add(let id, let address, let isPromoted), let guarding):
             // Half of the operators say where a new member is.
             guard let own = node(id)?.settings, own.zone != nil, scheduler.nanoseconds % 2 == 0 else { break }
-            let request = ConfigurationRequest.add(
-                id, address: address, promotedWhenReady: isPromoted, zone: own.zone,
-                isWitness: own.environment.isWitness)
+            let request = ConfigurationRequest.add(id, address: address, promotedWhenReady: isPromoted, zone: own.zone)
             node(asked)?.change(request, guardedBy: guarding)
             return
         case .rot(let id, _, _, _), .crashAtInstall(let id, _, _):

@@ -514,12 +514,13 @@ package final class SimulatedNode: @unchecked Sendable {
     }
 
     /// Invariant I45: A node that accepts local reads has applied every entry that it could have shown to a client
-    /// before a restart.
+    /// before a restart, and does not know that it was removed.
     ///
     /// Damage may cost it entries.
     private func checkFloor(_ status: NodeStatus) {
         if shown.incarnation != status.incarnation || isRotten { shown = (status.incarnation, 0) }
         guard let gate = storeNode?.gate, gate.isOpen else { return }
+        if status.isRemoved { checker.fail("I45", "node \(id) serves clients, and knows that it was removed") }
         if gate.lastApplied < shown.index {
             checker.fail(
                 "I45",

@@ -96,7 +96,7 @@ struct BundleAdd: ParsableCommand {
             try folder.add(machine, id: id, isWitness: witness, days: days)
         }
         let next =
-            isHost ? "group list" : "member add \(added.id) \(added.address)\(witness ? " --witness" : "") --promote"
+            isHost ? "group list" : "member add \(added.id) \(added.address) --promote"
         try Console.out(
             """
             \(folder.file(added.name + ".bundle")) is for node \(added.id)

@@ -33,7 +33,8 @@ struct HostRetirement {
         try Group.say(text, options)
     }
 
-    /// Where each group of the hosts can go: to another zone than its other voters, and then to the host with the fewest.
+    /// Where each group of the hosts can go: to another zone than its other voters, then to another machine, and then to
+    /// the host with the fewest.
     ///
     /// - Throws: if a group would have to do with fewer voters, or would be less safe.
     static func moves(from hosts: [NodeID], in table: GroupTable) throws(Failure) -> [Move] {
@@ -41,6 +42,10 @@ struct HostRetirement {
         let staying = table.lists.filter { !hosts.contains($0.host) }
         let open = staying.filter { $0.problem == nil && !$0.isDraining && !$0.isRetired }
         var loads = Dictionary(open.map { ($0.host, $0.replicas.count) }, uniquingKeysWith: +)
+        var machines: [NodeID: String] = [:]
+        for answer in table.hosts {
+            if let list = try? answer.result.get() { machines[list.host] = MemberAddress(answer.endpoint).machine }
+        }
         var moves: [Move] = []
         let check = GroupTable.MoveCheck(table)
         for row in groups(of: hosts, in: table) {
@@ -56,11 +61,13 @@ struct HostRetirement {
                     }
                     continue
                 }
-                let zones = staying.filter { voters.contains($0.host) }.compactMap(\.zone)
+                let others = staying.filter { voters.contains($0.host) }
+                let zones = others.compactMap(\.zone)
+                let taken = others.compactMap { machines[$0.host] }
                 let ranks = open.filter { !voters.contains($0.host) }.map { list in
                     (
-                        row.replica.learners.contains(list.host) ? 0 : 1, zones.count { $0 == list.zone },
-                        loads[list.host, default: 0], list.host
+                        row.replica.learners.contains(list.host) ? 0 : 1, zones.count { ZoneID.areSame($0, list.zone) },
+                        taken.count { $0 == machines[list.host] }, loads[list.host, default: 0], list.host
                     )
                 }
                 var current = row.replica
@@ -68,7 +75,7 @@ struct HostRetirement {
                 func refusal(_ target: NodeID) -> String? {
                     check.refusal(of: Move(name: name, source: host, target: target), in: current)
                 }
-                let candidates = ranks.sorted(by: <).map(\.3)
+                let candidates = ranks.sorted(by: <).map(\.4)
                 guard let target = candidates.first(where: { refusal($0) == nil }) else {
                     if let reason = candidates.first.flatMap(refusal) {
                         throw Failure(.refused, "\(reason). Nothing was changed")

@@ -30,24 +30,18 @@ struct MemberAdd: AsyncParsableCommand {
         help: "The node's zone, such as paris. Default: its own --zone or Configuration.zone.",
         transform: { try ZoneArgument.parse($0) })
     var zone: String?
-    @Flag(
-        help: """
-            The node is a witness, started with --witness or a WitnessMachine: it never gets any data. Without this \
-            flag it may get some until the leader has recorded what it is.
-            """)
-    var witness = false
     @OptionGroup var options: MemberChangeOptions
 
     func run() async throws {
         try MembersArgument.checkMemberAddress(address, "address")
         let request = ConfigurationRequest.add(
-            node.id, address: address, promotedWhenReady: promote, zone: zone, isWitness: witness)
+            node.id, address: address, promotedWhenReady: promote, zone: zone)
         guard let zone else { return try await options.make(request, waiting: wait) }
         try await options.make(request, waiting: wait) { client, _ in
             let deadline = ContinuousClock.now + options.client.timeout.duration
             do {
                 try await client.addMember(
-                    node.id, at: address, zone: zone, isWitness: witness, promotedWhenReady: promote,
+                    node.id, at: address, zone: zone, promotedWhenReady: promote,
                     ifUnchangedSince: options.ifEntry?.id, timeout: options.client.timeout.duration)
             } catch let error as RaftClientError where error.code == .outcomeUnknown {
                 // As a `Failure`, because `CatchUp` would go on waiting and succeed without the zone.

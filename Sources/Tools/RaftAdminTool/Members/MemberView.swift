@@ -28,6 +28,10 @@ struct MemberView: Hashable {
         var stall: String?
         var isStandby = false
         var peerAddress: String?
+        /// The member's new setting, if that contradicts ``zone``.
+        var changedZone: String?
+
+        var countedZone: String? { changedZone == nil ? zone : nil }
 
         var state: String {
             if isLeader { return "leader" }
@@ -95,7 +99,7 @@ struct MemberView: Hashable {
                 incarnation: member.incarnation.map { "\($0)" }, failure: peer?.failure,
                 incompatibility: peer?.incompatibility, zone: member.zone, roundTrip: peer?.roundTrip,
                 isWitness: member.isWitness, stall: peer?.stall, isStandby: member.isStandby,
-                peerAddress: member.peerAddress)
+                peerAddress: member.peerAddress, changedZone: member.changedZone)
         }
     }
 
@@ -188,11 +192,8 @@ struct MemberView: Hashable {
 
     /// Zones that are probably not what the operator meant.
     var zoneProblems: [String] {
-        let zones = Set(rows.compactMap(\.zone)).sorted()
-        var problems = zones.compactMap { zone in
-            zones.first { $0 < zone && $0.lowercased() == zone.lowercased() }.map {
-                "\($0) and \(zone) count as two zones; if they are one, correct that with `raft member zone`"
-            }
+        var problems = rows.compactMap { row in
+            row.changedZone.map { MemberText.problem(of: NodeID(row.id), recordedIn: row.zone ?? "", setTo: $0) }
         }
         if let zone = policy.preferredZone, let problem = Self.problem(ofPreferredZone: zone, among: rows) {
             problems.append(problem)
@@ -206,20 +207,24 @@ struct MemberView: Hashable {
         let wanted = policy.durableZones
         let data = rows.filter { !$0.isWitness }
         let unplaced = data.filter { $0.zone == nil }.map { NodeID($0.id) }
-        guard wanted > 1, !unplaced.isEmpty else { return nil }
+        let count = ZoneID.count(of: data.compactMap(\.countedZone))
+        guard wanted > 1 else { return nil }
+        let stop = "writes stop: each needs copies in \(wanted) zones, but the members with data are in \(count)"
+        guard !unplaced.isEmpty else {
+            return count < wanted ? "\(stop); correct their zones, or lower `raft member copies`" : nil
+        }
         let fact =
             unplaced.named
             + (unplaced.count == 1 ? " has no recorded zone and counts" : " have no recorded zone and count")
             + " for none"
-        let count = Set(data.compactMap(\.zone)).count
         guard count < wanted else { return "\(fact); record it with `raft member zone`" }
         return
-            "writes stop: each needs copies in \(wanted) zones, but the members with data are in \(count); \(fact). Run `raft member copies 1`, then `raft member zone` for each, then `raft member copies \(wanted)`"
+            "\(stop); \(fact). Run `raft member copies 1`, then `raft member zone` for each, then `raft member copies \(wanted)`"
     }
 
     /// Why the leader cannot be in its preferred zone; nil if it can.
     static func problem(ofPreferredZone zone: String, among rows: [Row]) -> String? {
-        let there = rows.filter { $0.zone == zone }
+        let there = rows.filter { ZoneID.areSame($0.zone, zone) }
         guard !there.contains(where: \.mayLead) else { return nil }
         let reason = there.isEmpty ? "no member is there" : "no voter there may lead"
         return "the leader should be in zone \(zone), but \(reason); choose another with `raft leader zone`"
@@ -253,7 +258,7 @@ struct MemberView: Hashable {
                                 .init("promotedWhenReady", .bool(row.isPromotedWhenReady)),
                                 .init("failure", .string(row.failure)),
                                 .init("incompatibility", .string(row.incompatibility)),
-                                .init("zone", .string(row.zone)),
+                                .init("zone", .string(row.zone)), .init("changedZone", .string(row.changedZone)),
                                 .init(
                                     "roundTripMicroseconds",
                                     .number(row.roundTrip.map { UInt64($0 / .microseconds(1)) })),

@@ -4,9 +4,9 @@ struct MemberZone: AsyncParsableCommand {
         abstract: "Say in which data center, rack or cloud zone a member is.",
         discussion: """
             The cluster records the zone with which a member first starts (--zone or Configuration.zone). This command \
-            replaces it, also for later starts. Entries and reads stay within a zone where possible, and `raft member \
-            copies` and `raft leader zone` use it. The groups of a host follow its --zone, so correct that and restart \
-            the host.
+            replaces it, also for later starts. A member whose setting changes to another zone counts for none until \
+            you confirm that here. Entries and reads stay within a zone where possible, and `raft member copies` and \
+            `raft leader zone` use it. The groups of a host follow its --zone, so correct that and restart the host.
 
             \(Failure.exitCodeHelp)
             """)

@@ -16,7 +16,7 @@ extension ClusterStatus {
         var member = StopRules.Member(recorded.id, isVoter: recorded.isVoter)
         member.isWitness = recorded.isWitness
         member.awaitsVote = recorded.isPromotedWhenReady
-        member.zone = recorded.zone
+        member.zone = recorded.changedZone == nil ? recorded.zone : nil
         member.answers = own != nil
         member.isFull = own?.logShortage != nil
         member.problem = own?.stopReason ?? own?.unavailableReason

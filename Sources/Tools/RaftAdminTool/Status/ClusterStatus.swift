@@ -354,7 +354,9 @@ package struct ClusterStatus: Hashable {
             if let problem = node.status?.backups?.problem { notes.append("\(name) makes no backups: \(problem)") }
             if let problem = node.status?.snapshotProblem { notes.append("\(name) makes no snapshots: \(problem)") }
             if let reason = node.status?.noLeaderReason { notes.append("\(name) finds no leader: \(reason)") }
-            if let reason = node.status?.unavailableReason { notes.append("\(name) serves no clients: \(reason)") }
+            if let reason = node.status?.unavailableReason, node.status?.isRemoved == false {
+                notes.append("\(name) serves no clients: \(reason)")
+            }
             if let reason = node.status?.stopReason { notes.append("\(name) has stopped: \(reason)") }
         }
         return notes.map { MemberText.escaped($0) }

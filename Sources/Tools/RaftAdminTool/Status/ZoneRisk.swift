@@ -9,8 +9,9 @@ struct ZoneRisk: Hashable {
     static func among(_ zones: [String?]) -> [ZoneRisk] {
         // A sole voter is no choice of zones.
         guard zones.count > 1 else { return [] }
-        return Set(zones.compactMap(\.self)).sorted()
-            .map { zone in ZoneRisk(zone: zone, count: zones.count { $0 == zone }, voterCount: zones.count) }
+        return Dictionary(grouping: zones.compactMap(\.self), by: ZoneID.init).values
+            .map { names in ZoneRisk(zone: names.min() ?? "", count: names.count, voterCount: zones.count) }
+            .sorted { $0.zone < $1.zone }
             .filter { $0.count * 2 >= $0.voterCount }
     }
 

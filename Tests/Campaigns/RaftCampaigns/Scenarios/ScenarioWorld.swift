@@ -88,7 +88,7 @@ final class ScenarioWorld: @unchecked Sendable {
     /// Gives the checker the node's settings, with its true zone.
     private func tellChecker(about node: SimulatedNode) {
         var truth = node.settings
-        truth.zone = settings.places[node.id]?.zone
+        truth.zone = truth.zone ?? settings.places[node.id]?.zone
         node.checker.ownLimits[node.id] = truth
     }
 

@@ -7,6 +7,8 @@ enum StartOption {
     /// The newest cluster version that the node can read.
     case release(ClusterVersion)
     case applicationVersion(UInt32)
+    /// The node has moved there, and its setting says so.
+    case zone(String)
 }
 
 extension Configuration {
@@ -19,6 +21,7 @@ extension Configuration {
             case .heartbeat(let interval): changed.heartbeatInterval = interval
             case .release(let version): changed.environment.play(version)
             case .applicationVersion(let version): changed.applicationVersion = version
+            case .zone(let zone): changed.zone = zone
             }
         }
         return changed

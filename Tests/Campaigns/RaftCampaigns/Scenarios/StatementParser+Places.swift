@@ -42,8 +42,10 @@ extension StatementParser {
                 options.append(.release(try clusterVersion()))
             } else if takePhrase("application version") {
                 options.append(.applicationVersion(UInt32(clamping: try number())))
+            } else if take("zone") {
+                options.append(.zone(try zone()))
             } else {
-                throw expected("election timeout, heartbeat, release or application version")
+                throw expected("election timeout, heartbeat, release, application version or zone")
             }
         } while take("and") || !isEmpty
         return options
@@ -96,11 +98,10 @@ extension StatementParser {
     /// Parses the whole text as a request that names a place or a version. Nil if it is none.
     mutating func placeRequest() throws(Failure) -> ConfigurationRequest? {
         let request: ConfigurationRequest
-        if words.contains("zone") || words.contains("witness"), take("add") {
+        if words.contains("zone"), take("add") {
             let id = NodeID(try number())
             let zone = takePhrase("in zone") ? try zone() : nil
-            let isWitness = takePhrase("as witness")
-            request = .add(id, address: "simulated:\(id)", promotedWhenReady: nil, zone: zone, isWitness: isWitness)
+            request = .add(id, address: "simulated:\(id)", promotedWhenReady: nil, zone: zone)
         } else if take("record") {
             let id = NodeID(try number())
             try require("in")

@@ -13,6 +13,11 @@ struct ChangedZone: Episode {
             return Set(members.voters.compactMap(members.zone)).count > 1
         }
         let needsCopies = hasTwoZones && keepsTwoZones
+        // A group whose voters are then in one zone commits nothing, until the operator lowers the copies.
+        let leavesOneZone = try world.groups.contains { group in
+            let voters = try world.awaitLeader(of: group).status.configuration?.voters ?? []
+            return Set(voters.map { $0 == host.id ? zone : world.host($0).zone }).count == 1
+        }
         if needsCopies { try person.requireCopies(inZones: 2) }
 
         world.say("host \(host.id) moves from \(host.zone) to \(zone)")
@@ -20,6 +25,7 @@ struct ChangedZone: Episode {
         host.zone = zone
         for _ in 0..<2 {
             try world.pass(milliseconds: 8000)
+            if needsCopies, leavesOneZone { try person.requireCopies(inZones: 1) }
             try world.placement.awaitOrder()
             try person.restartAnyHost()
         }

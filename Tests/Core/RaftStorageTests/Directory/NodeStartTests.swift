@@ -102,18 +102,6 @@ struct PlaceChecksTests {
         try witness.checkWitness(incarnation, in: nil)
     }
 
-    @Test("A zone other than the recorded one is reported with the command that changes it")
-    func zone() throws {
-        let recorded = try members(.init(id: 2, address: "b:1", zone: "berlin"))
-        func warnings(_ zone: String?, _ members: ClusterConfiguration?) -> [String] {
-            start(zone: zone).warnings(incarnation, in: members)
-        }
-        #expect(warnings("paris", recorded).count == 1)
-        #expect(warnings("paris", recorded).first?.contains("`raft member zone 2 paris`") == true)
-        #expect(warnings("berlin", recorded) == [] && warnings(nil, recorded) == [] && warnings("paris", nil) == [])
-        #expect(warnings("paris", try members(.init(id: 2, address: "b:1"))) == [])
-    }
-
     @Test("A node that starts on the data of a removed member says so")
     func removed() throws {
         let members = try ClusterConfiguration(

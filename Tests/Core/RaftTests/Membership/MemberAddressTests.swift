@@ -22,7 +22,7 @@ struct MemberAddressTests {
         func accepts(_ address: String) -> [Bool] {
             let requests: [ConfigurationRequest] = [
                 .membership(.changeAddress(2, to: address)),
-                .add(2, address: address, promotedWhenReady: nil, zone: "z", isWitness: false),
+                .add(2, address: address, promotedWhenReady: nil, zone: "z"),
             ]
             return requests.map { $0.refusalOfAddress(settings) == nil }
         }

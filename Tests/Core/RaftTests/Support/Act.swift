@@ -8,6 +8,9 @@ enum Act: Equatable {
     case requestVotes([NodeID], VoteRequest)
     case setStreams(to: [NodeID])
     case rememberJoining
+    case rememberWitness
+    case rememberZone
+    case greet([NodeID])
     case keepHistoryID
     case keepContradiction(LogIndex)
     case append(NodeID, StreamID, AppendRequest, readThrough: LogIndex? = nil)
@@ -55,6 +58,9 @@ enum Act: Equatable {
         case .requestVotes(let voters, let request): self = .requestVotes(voters, request)
         case .setStreams(to: let peers): self = .setStreams(to: peers)
         case .rememberJoining: self = .rememberJoining
+        case .rememberWitness: self = .rememberWitness
+        case .rememberZone: self = .rememberZone
+        case .greet(let members): self = .greet(members)
         case .keepHistoryID: self = .keepHistoryID
         case .keepContradiction(let index): self = .keepContradiction(index)
         case .append(let peer, let stream, let order):
@@ -109,6 +115,9 @@ enum Act: Equatable {
         case .requestVotes(_, let request): request.phase == .preVote ? "ask for pre-votes" : "ask for votes"
         case .setStreams(to: let peers): peers.isEmpty ? "end streams" : "set streams"
         case .rememberJoining: "remember joining"
+        case .rememberWitness: "remember witness"
+        case .rememberZone: "remember zone"
+        case .greet: "greet"
         case .keepHistoryID: "keep history id"
         case .keepContradiction: "keep contradiction"
         case .append: "append"

@@ -30,7 +30,7 @@ struct EtcdLab {
     init(
         id: NodeID = 1, of voters: [NodeID] = [1], on network: LocalNetwork = LocalNetwork(),
         longReads: LargeWork = LargeWork(on: MultiThreadedEventLoopGroup.singleton.next()),
-        maximumValueBytes: Int = 100, others: LeadershipPreference = .never,
+        maximumValueBytes: Int = 100, others: LeadershipPreference = .never, witness: NodeID? = nil,
         version: UInt32 = KeyValueCommand.newestVersion
     ) async throws {
         directory = try TemporaryDirectory()
@@ -47,7 +47,9 @@ struct EtcdLab {
             transport: network.transport(for: id, on: loops.loop), loops: loops,
             bootstrap: try ClusterConfiguration(
                 voters: voters.map {
-                    .init(id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : others)
+                    .init(
+                        id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : others,
+                        isWitness: $0 == witness)
                 }))
         let limits = KeyValueFrontend.Limits(
             ProcessSettings(.server, Configuration(id: 1)))

@@ -12,8 +12,7 @@ import Testing
 struct WitnessTests {
     @Test("The list of members has no client URL for a witness")
     func memberList() async throws {
-        let lab = try await EtcdLab()
-        try await lab.node.membership.add(2, at: "local:2", zone: nil, isWitness: true)
+        let lab = try await EtcdLab(of: [1, 2], witness: 2)
         while lab.store.members.count < 2 { try await Task.sleep(for: .milliseconds(1)) }
         #expect(lab.store.members.map(\.clientURLs) == [["https://local:1"], []])
         #expect(lab.store.members.map(\.peerURLs) == [["https://local:1"], ["https://local:2"]])

@@ -26,6 +26,6 @@ package enum MoveSafety {
     /// A member whose zone is not known here may be in any. The leader knows, and checks the change again.
     private static func possibleZoneCount(of members: [StopRules.Member]) -> Int {
         let zones = members.compactMap(\.zone)
-        return Set(zones).count + members.count - zones.count
+        return ZoneID.count(of: zones) + members.count - zones.count
     }
 }

@@ -135,7 +135,7 @@ package enum StopRules {
         }
         let data = left.filter { !$0.isWitness }
         guard data.contains(where: { $0.isVoter && group.holders?.contains($0.id) != false }) else { return .noData }
-        let zoneCount = Set(data.compactMap(\.zone)).count
+        let zoneCount = ZoneID.count(of: data.compactMap(\.zone))
         return group.durableZones > 1 && zoneCount < group.durableZones ? .tooFewZones(leftCount: zoneCount) : nil
     }
 

@@ -36,6 +36,7 @@ final class ReadRouter: Sendable {
 
     /// - Parameter forClient: whether the read is refused until the node has caught up, whatever the settings say.
     func offer(_ call: PendingCall, _ consistency: ReadConsistency, forClient: Bool = false) {
+        if let removal = gate.removal { return call.fail(removal) }
         if !gate.isOpen, forClient || gate.isOutvoted || settings.refusesReadsUntilCaughtUp,
             let error = gate.refusal(of: consistency)
         {

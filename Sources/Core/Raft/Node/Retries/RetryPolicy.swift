@@ -50,9 +50,7 @@ struct RetryPause {
 extension NodeStatus {
     /// Why no call that needs a leader can succeed here at the moment; nil if one may.
     var obstacle: RaftError? {
-        if isRemoved {
-            return RaftError(.notLeader, "node \(id) was removed from the cluster; call another member")
-        }
+        if isRemoved { return RaftError(removed: id) }
         guard leader == nil else { return nil }
         return RaftError(.notLeader, "node \(id) knows no leader\(noLeaderReason.map { ": \($0)" } ?? "")")
     }

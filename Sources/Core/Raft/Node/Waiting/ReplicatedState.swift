@@ -51,7 +51,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     ///   - timeout: the longest time to wait; nil waits as long as the node runs.
     ///   - condition: returns true for a state that ends the wait.
     /// - Returns: the last entry that was applied to that state.
-    /// - Throws: `RaftError.Code.deadlineExceeded`, `RaftError.Code.stopped`, `RaftError.Code.cancelled`.
+    /// - Throws: `RaftError.Code.deadlineExceeded`, `RaftError.Code.stopped`, `RaftError.Code.cancelled`;
+    ///   `RaftError.Code.notLeader` once the node is removed from the cluster.
     @discardableResult
     public func until(
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -106,7 +107,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
 
     /// A part of the state, and then each value of it that differs from the one before. A slow reader gets only the newest.
     ///
-    /// The stream ends when its task is cancelled, and throws `RaftError.Code.stopped` when the node stops.
+    /// The stream ends when its task is cancelled, and throws `RaftError.Code.stopped` when the node stops, or
+    /// `RaftError.Code.notLeader` when it is removed.
     public func changes<Value: Equatable & Sendable>(
         _ consistency: ReadConsistency = .linearizable, of part: @escaping @Sendable (borrowing Machine) -> Value
     ) -> AsyncThrowingStream<Observed<Value>, any Error> {

@@ -94,6 +94,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
 
     private weak let node: RaftNode<Machine>?
     private let loop: any Loop
+    private let gate: ServingGate
     private let state = Locked(State())
     private let recentChanges: @Sendable (borrowing Machine) -> RecentChanges?
 
@@ -104,6 +105,8 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
         self.recentChanges = recentChanges
         self.node = node
         loop = node.loop
+        gate = node.gate
+        gate.onRemoval { [weak self] in self?.failIfRemoved() }
         node.onEnd { [self] in
             let all = state.withLock { state in
                 defer { state = State(hasEnded: true) }
@@ -135,7 +138,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
         } failure: { [self] error in
             guard let wait = starting.withLock({ $0?.wait }) else { return }
             let isBrief = [.notLeader, .tooStale, .overloaded, .unavailable].contains(error.code)
-            if isBrief, wait.waitsForLeader { delay(starting) } else { wait.fail(error) }
+            if isBrief, wait.waitsForLeader, gate.removal == nil { delay(starting) } else { wait.fail(error) }
         }
         wait.setRead(cancel)
     }
@@ -159,6 +162,12 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
             })
     }
 
+    /// Ends the waits of a removed node, whose state no longer changes. Also called after waiters were out of the table.
+    private func failIfRemoved() {
+        guard let removal = gate.removal else { return }
+        for waiter in state.withLock({ $0.waiters.take(concernedBy: nil) }) { waiter.wait.fail(removal) }
+    }
+
     // MARK: On the state machine's loop, so before the node's end
 
     private func keep(_ waiter: Waiter, after index: LogIndex) {
@@ -174,6 +183,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
             }
         }
         if !wasArmed { arm(after: index) }
+        failIfRemoved()
     }
 
     private func arm(after index: LogIndex) {
@@ -203,6 +213,7 @@ package final class StateWaiters<Machine: StateMachine>: Sendable {
             return state.isArmed
         }
         guard isArmed else { return }
+        failIfRemoved()
         let rest = (loop.now - began) * Self.restFactor
         guard rest >= Self.shortestRest else { return arm(after: index) }
         loop.after(rest, Block { [self] in arm(after: index) })

@@ -48,6 +48,14 @@ actor VoteRequester {
         transport.probe(suspicion.leader, at: address) { [mailbox] in mailbox.post(.peer(.found(suspicion))) }
     }
 
+    /// Opens new links, because a member reports a removal only in its answer to a hello.
+    func greet(_ members: [NodeID]) {
+        for (peer, link) in links where members.contains(peer) { link.close() }
+        for member in members {
+            if let address = address(member) { _ = link(to: member, at: address) }
+        }
+    }
+
     func prepareConnections(to voters: [NodeID]) {
         for voter in voters {
             if let address = address(voter) { transport.prepareConnection(to: voter, at: address) }

@@ -134,6 +134,7 @@ extension LeaderRules {
             // An earlier leader may have acknowledged everything before this term.
             status.copies = copies.status(through: max(state.commitIndex, openingIndex.previous))
             for at in progress.indices { status.peers[at].stall = stall(of: progress[at], copies, state) }
+            status.changedZones = copies.changedZones
             status.failureTolerance = failureTolerance(configuration, copies, status.copies, state)
         }
         (status.repairs, status.takenBack) = (membershipWork.repairs, membershipWork.takenBack)
@@ -148,6 +149,9 @@ extension LeaderRules {
     private func stall(of peer: Progress, _ copies: DataCopies, _ state: borrowing NodeState) -> String? {
         if isStranded(peer, state) {
             return "needs a snapshot, and the leader cannot make one: \(state.snapshots.failures.reason)"
+        }
+        if peer.standIn != nil, copies.hasSlowDisk(peer.peer), !copies.isAbsent(peer.peer) {
+            return "takes \(peer.facts.writeTime.components.seconds) s to sync its log; check its disk"
         }
         guard peer.stream != nil, peer.facts.isFull != true, !peer.facts.isIncompatible, !peer.isWitness,
             !copies.isSilent(peer.peer), copies.isAbsent(peer.peer)
@@ -177,7 +181,7 @@ extension LeaderRules {
                 "term \(state.currentTerm): acknowledged writes are on \(copies.usualCount) disks again")
         }
         effects.warn(
-            "term \(state.currentTerm): acknowledged writes are on \(copies.holders.count) of \(copies.usualCount) disks, because a witness stands in for the voters \(copies.absent); start them"
+            "term \(state.currentTerm): acknowledged writes are on \(copies.holders.count) of \(copies.usualCount) disks, because a witness stands in for the voters \(copies.absent); start them, or check their disks"
         )
     }
 

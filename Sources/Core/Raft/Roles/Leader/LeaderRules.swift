@@ -22,6 +22,8 @@ struct LeaderRules: RoleRules {
     var tieBreak = TieBreak()
     var survey = ReachSurvey()
     var origins = WriteOrigins()
+    /// The ``DataCopies/changedZones`` that were last logged.
+    var reportedZones: [NodeID: String] = [:]
     /// Nil if this leader never rests.
     var rest: Rest?
     var heartbeatDelay = HeartbeatDelay()

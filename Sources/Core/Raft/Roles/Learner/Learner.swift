@@ -49,6 +49,7 @@ extension LearnerRules {
             return .stay
         case .local(.tick), .local(.overslept):
             reads.tick(state, &effects)
+            inquireIfForgotten(state, &effects)
             return .stay
         case .admin(.initialize(let configuration, let call)):
             return initialize(configuration, call, &state, &effects)

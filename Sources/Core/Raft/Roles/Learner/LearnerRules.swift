@@ -2,10 +2,13 @@
 /// a learner until it is initialized or hears from a leader.
 struct LearnerRules: RoleRules {
     var reads = RemoteReads()
+    /// When to check next whether a leader still contacts this node.
+    private var nextInquiry = Instant.zero
 
     mutating func begin(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
         state.electionTimer.stop()
         state.awaitedTurn = nil
+        nextInquiry = state.now + Self.inquiryInterval(state)
         return state.isStopping ? .become(.stopped(nil)) : .stay
     }
 
@@ -35,7 +38,7 @@ struct LearnerRules: RoleRules {
             effects.add(.fail([call], error))
             return .stay
         }
-        let zones = Set(configuration.members.filter { !$0.isWitness }.compactMap(\.zone)).count
+        let zones = ZoneID.count(of: configuration.members.filter { !$0.isWitness }.compactMap(\.zone))
         guard configuration.policy.durableZones <= max(zones, 1) else {
             let error = RaftError(
                 .invalidConfiguration,
@@ -59,5 +62,30 @@ struct LearnerRules: RoleRules {
         reads.fail("this node no longer follows a leader", state, &effects)
     }
 
-    func deadline(_ state: borrowing NodeState) -> Instant? { reads.deadline }
+    func deadline(_ state: borrowing NodeState) -> Instant? {
+        earliest(reads.deadline, mayMissRemoval(state) ? nextInquiry : nil)
+    }
+
+    // MARK: A missed removal
+
+    /// Asks the voters whether this node is still a member, if no leader contacts it. A learner that is removed while it is
+    /// away would otherwise serve its old state for ever. A voter finds that out when it campaigns.
+    mutating func inquireIfForgotten(_ state: borrowing NodeState, _ effects: inout Effects) {
+        guard state.now >= nextInquiry, mayMissRemoval(state), let voters = state.membership.current?.voters else {
+            return
+        }
+        let interval = Self.inquiryInterval(state)
+        nextInquiry = state.now + interval
+        if let contact = state.lastLeaderContact, state.now - contact < interval { return }
+        effects.add(.greet(voters))
+    }
+
+    /// A host checks its replicas itself.
+    private func mayMissRemoval(_ state: borrowing NodeState) -> Bool {
+        state.settings.environment.share == nil && state.membership.current != nil && !state.isRemoved
+    }
+
+    private static func inquiryInterval(_ state: borrowing NodeState) -> Duration {
+        state.timing.electionTimeout.upperBound * 2
+    }
 }

@@ -115,6 +115,11 @@ struct NodeState: ~Copyable, Sendable {
     private var keptHistoryID: UInt64?
     /// The member that reported the removal of this node. Nil again once a leader contacts this node.
     var removedBy: NodeID?
+    /// What the ``ServingGate`` was last told about the removal of this node.
+    var reportedRemoval: ServingGate.Removal?
+    /// Whether this incarnation has stored entries as a witness, so that its log may lack commands.
+    var hasBeenWitness = false
+    var zoneSetting = ZoneSetting.remembered
     var storedIndexes = StoredIndexes()
 
     // MARK: Work in progress
@@ -232,16 +237,18 @@ struct NodeState: ~Copyable, Sendable {
         return now - lastLeaderContact < max(timing.electionTimeout.lowerBound, membership.leaseWindow ?? .zero)
     }
 
-    /// The reason why this node must stop: the others know it as a witness and send it no commands, but its state machine
-    /// needs them.
+    /// The reason why this node must stop: it has got no commands or will get none, but its state machine needs them.
     var refusalAsWitness: RaftError? {
-        guard let configuration = membership.current, configuration.hasWitnesses, !settings.environment.isWitness,
-            configuration.isWitness(me), configuration.member(me)?.incarnation == incarnation
-        else { return nil }
+        guard !settings.environment.isWitness, hasBeenWitness || isRecordedAsWitness else { return nil }
         return RaftError(
             .invalidConfiguration,
             "node \(me) is a witness of this cluster and gets no commands; start it as a witness (`raft serve --witness`, or with a WitnessMachine), or remove it and add it again with an empty data directory"
         )
+    }
+
+    private var isRecordedAsWitness: Bool {
+        guard let configuration = membership.current, configuration.isWitness(me) else { return false }
+        return configuration.member(me)?.incarnation == incarnation
     }
 
     /// The reason why this node must not accept a configuration: it is too old for what may follow. Completes a sentence
@@ -308,15 +315,6 @@ struct NodeState: ~Copyable, Sendable {
     /// Whether a leader was at work more recently than any election timer runs, so that it can only have handed over.
     var mayBeInHandover: Bool {
         [lastLeaderContact, handedOverAt].contains { $0.map { now - $0 < timing.electionTimeout.lowerBound } ?? false }
-    }
-
-    /// The zone that the leader should record for this node. Only the record counts, for commits and for every check.
-    ///
-    /// A single node names its zone once, because `raft member zone` corrects the record. The groups of a host follow its
-    /// setting, by which they are placed.
-    var unrecordedZone: String? {
-        guard let recorded = membership.current?.zone(of: me) else { return settings.zone }
-        return settings.environment.share != nil && settings.zone != recorded ? settings.zone : nil
     }
 
     /// This node's own leadership preference.
@@ -497,9 +495,13 @@ extension NodeState {
         effects.add(.write(operations, id: id, replies: replies))
     }
 
-    /// Records that this node joins an existing cluster, if its log is still empty. Must be durable before the leader's
-    /// first entries or snapshot are.
+    /// Records that this node is a witness, and that it joins an existing cluster if its log is still empty. Must be durable
+    /// before the leader's first entries or snapshot are.
     mutating func noteJoining(_ effects: inout Effects) {
+        if settings.environment.isWitness, !hasBeenWitness {
+            hasBeenWitness = true
+            effects.add(.rememberWitness)
+        }
         guard log.last == .zero, !joinedExistingCluster else { return }
         joinedExistingCluster = true
         effects.add(.rememberJoining)

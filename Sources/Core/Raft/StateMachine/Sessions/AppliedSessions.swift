@@ -77,7 +77,7 @@ final class AppliedSessions<Machine: StateMachine> {
 
     /// Takes over the sessions of a snapshot that the state machine has restored.
     func restore(_ restored: SessionTable, through last: LogIndex, isStart: Bool) {
-        // Until the configuration says that this node is a witness, it may get a snapshot with state.
+        // A leader of 0.8.0 sends a snapshot with state until it has recorded this node as a witness.
         table = isWitness && !hasSessions ? SessionTable() : restored
         table.keepsChanges = Machine.sessions == .kept
         origin = Origin(index: last, isStart: isStart)

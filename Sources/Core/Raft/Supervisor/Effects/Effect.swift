@@ -53,6 +53,12 @@ enum Effect: Sendable {
     case setStreams(to: [NodeID])
     /// Records on disk that this node's first entries came from a leader. Must be durable before any later effect.
     case rememberJoining
+    /// Records on disk that this node is a witness. Must be durable before any later effect.
+    case rememberWitness
+    /// Records on disk the fingerprint of this node's ``ZoneSetting``.
+    case rememberZone(UInt64)
+    /// Connects anew to these members, which refuse a node that they know as removed.
+    case greet([NodeID])
     /// Records on disk which cluster history this node's log belongs to.
     case keepHistoryID(UInt64)
     /// Records on disk that a leader has contradicted the entries that are committed through this index.
@@ -148,7 +154,7 @@ struct Effects: Sendable {
             case .forward(_, let proposal): .fail([proposal.call], error)
             case .write, .reply, .replyAfterWrites, .requestVotes, .setStreams, .append, .heartbeat, .timeoutNow,
                 .relay, .askReadIndex, .checkAddress, .prepareConnections, .rememberJoining, .keepHistoryID,
-                .keepContradiction, .buildSnapshot, .abortBuild,
+                .keepContradiction, .rememberWitness, .rememberZone, .greet, .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,
                 .sweepSessions, .digestState, .setGate, .trace:

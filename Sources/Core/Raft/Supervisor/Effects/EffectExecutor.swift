@@ -75,6 +75,19 @@ final class EffectExecutor: Sendable {
                     writer.onLoop { $0.fail(error) }
                     return effects.removeAll()  // The following effects depend on it.
                 }
+            case .rememberWitness:
+                apply()
+                do { try handle.rememberWitness() } catch {
+                    writer.onLoop { $0.fail(error) }
+                    return effects.removeAll()  // The following effects depend on it.
+                }
+            case .rememberZone(let fingerprint):
+                do { try handle.rememberZone(fingerprint) } catch {
+                    // The next start tries again.
+                    log(Diagnostic(weight: .warning, text: "cannot record this node's zone on disk: \(error)"))
+                }
+            case .greet(let members):
+                votes.onLoop { $0.greet(members) }
             case .keepHistoryID(let id):
                 do { try handle.keepHistoryID(id) } catch {
                     // The next start tries again.

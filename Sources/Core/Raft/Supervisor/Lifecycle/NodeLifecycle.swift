@@ -178,6 +178,8 @@ actor NodeLifecycle {
             node.contradictedCommit = index
         }
         if node.membership.current != nil { node.survey.begin(in: node.currentTerm, now: node.now) }
+        node.hasBeenWitness = parts.handle.hasBeenWitness(incarnation)
+        node.zoneSetting = ZoneSetting(settings, remembered: parts.handle.rememberedZone)
         for id in recovery.unusable { node.snapshots.noteDamage(id) }
         // Releases before 0.8.0 could fill the disk with snapshots, and then no new one can be recorded.
         node.snapshots.isPruningDue = recovery.snapshots.count > 2 && recovery.unusable.isEmpty

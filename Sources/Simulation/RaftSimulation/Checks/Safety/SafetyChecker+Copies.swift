@@ -42,7 +42,7 @@ extension SafetyChecker {
     /// Records what an operator asks for. A wrong name of a zone is the operator's mistake, so the member may count for it.
     package func asked(_ request: ConfigurationRequest) {
         switch request {
-        case .zone(let id, let zone?), .add(let id, _, _, let zone?, _): namedZones[id, default: []].insert(zone)
+        case .zone(let id, let zone?), .add(let id, _, _, let zone?): namedZones[id, default: []].insert(zone)
         case .durableZones(let count): fewestCopies = min(fewestCopies, count)
         case .membership, .zone, .add, .preferredZone, .version, .programVersion, .standby: break
         }
@@ -63,7 +63,7 @@ extension SafetyChecker {
                 ?? count(choices.dropFirst(), taken)
         }
         let choices = ids.filter { !witnesses.contains($0) }.map { id in
-            (namedZones[id] ?? []).union([ownLimits[id]?.zone].compactMap(\.self))
+            Set((namedZones[id] ?? []).union([ownLimits[id]?.zone].compactMap(\.self)).map { $0.lowercased() })
         }
         // Those without a choice first, so that the others take what is left.
         return count(choices.sorted { $0.count < $1.count }[...], [])
@@ -71,7 +71,14 @@ extension SafetyChecker {
 
     /// How many zones the configuration records for those of its members with data that meet a condition.
     func recordedZoneCount(in configuration: ClusterConfiguration, where isGiven: (NodeID) -> Bool) -> Int {
-        Set(configuration.members.filter { !witnesses.contains($0.id) && isGiven($0.id) }.compactMap(\.zone)).count
+        let members = configuration.members.filter { !witnesses.contains($0.id) && isGiven($0.id) }
+        return Set(members.filter { !hasMoved($0) }.compactMap { $0.zone?.lowercased() }).count
+    }
+
+    /// Whether a member runs in another zone than the one that is recorded, and no operator has chosen that record.
+    func hasMoved(_ member: ClusterConfiguration.Member) -> Bool {
+        guard let recorded = member.zone, let zone = ownLimits[member.id]?.zone else { return false }
+        return recorded.lowercased() != zone.lowercased() && namedZones[member.id]?.contains(recorded) != true
     }
 
     /// Whether a node has this committed entry on its disk, or had it when it lost the disk.
@@ -82,8 +89,8 @@ extension SafetyChecker {
 
     // MARK: Commits
 
-    /// Invariant I36: Commits are on as many voters with data as make a majority, or on all that are neither absent nor
-    /// catching up after an absence.
+    /// Invariant I36: Commits are on as many voters with data as make a majority, or on all that are neither absent, slow
+    /// to sync, nor catching up afterwards.
     /// `docs/internals/safety/zones-and-witnesses.md` says when a voter is absent.
     func checkDataCopies(of index: LogIndex, heldBy holders: [NodeID], by status: NodeStatus) {
         guard !witnesses.isEmpty, status.role == .leader, let log = answers[status.id],

@@ -125,8 +125,8 @@ extension ConfigurationRequest {
     fileprivate func isDone(in configuration: ClusterConfiguration) -> Bool {
         switch self {
         case .membership(let request): request.isDone(in: configuration)
-        case .add(let id, _, _, let zone, let isWitness):
-            configuration.member(id).map { $0.zone == zone ?? $0.zone && ($0.isWitness || !isWitness) } ?? false
+        case .add(let id, _, _, let zone):
+            configuration.member(id).map { $0.zone == zone ?? $0.zone } ?? false
         case .zone(let id, let zone): configuration.member(id).map { $0.zone == zone } ?? false
         case .preferredZone(let zone): configuration.policy.preferredZone == zone
         case .durableZones(let count): configuration.policy.durableZones == count

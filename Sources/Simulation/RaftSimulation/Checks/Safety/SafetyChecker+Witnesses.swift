@@ -51,7 +51,7 @@ extension SafetyChecker {
     /// I3, I35: returns the prefix hash that an entry has on other nodes, or 0 as long as none of them has it. A witness
     /// stores the entry without its content.
     ///
-    /// Invariant I35: Once recorded, a witness never campaigns and stores no commands or state. It has only entries
+    /// Invariant I35: A witness never campaigns and stores no commands or state. It has only entries
     /// that members with data hold in the required zones, and that are on a majority counting the witnesses. So it
     /// refuses a candidate only for entries that may be committed.
     func witnessed(_ entry: Entry, _ mirror: Mirror, on node: NodeID) -> UInt64 {
@@ -67,7 +67,7 @@ extension SafetyChecker {
             return hasStayedWitness(node, after: id)
         }
         let isBlank = entry.kind == .configuration || (entry.kind == .blank && entry.payload.isEmpty)
-        if !isBlank, isKnown {
+        if !isBlank {
             fail("I35", "node \(node) is a witness, but stored the content of entry \(entry.id)")
         }
         let prefix = known[entry.id]
@@ -113,9 +113,7 @@ extension SafetyChecker {
 
     /// I35: the snapshots of a witness contain no state.
     func checkWitness(_ manifest: SnapshotManifest, on node: NodeID) {
-        guard witnesses.contains(node), manifest.byteCount > 0, manifest.configuration.isWitness(node),
-            hasStayedWitness(node, after: manifest.configurationID)
-        else { return }
+        guard witnesses.contains(node), manifest.byteCount > 0 else { return }
         fail("I35", "node \(node) is a witness, but stored the state of a \(manifest)")
     }
 }

@@ -226,8 +226,9 @@ package final class SafetyChecker: @unchecked Sendable {
 
     /// Invariant I12: A configuration is appended only after its predecessor and an entry of the leader's term are
     /// committed; the two share a voter set, because a majority of that set decides in both. Exceptions: a leader may
-    /// take back its own uncommitted change, may require copies in fewer zones at any time, and may raise the versions with
-    /// its first entry, because neither changes a vote. A change that names the expected configuration (`--if-entry`) is made only if the members are still those.
+    /// take back its own uncommitted change, may require copies in fewer zones or correct a zone at any time, and may raise the
+    /// versions with its first entry, because none of these changes a vote.
+    /// A change that names the expected configuration (`--if-entry`) is made only if the members are still those.
     private func note(_ entry: Entry, on node: NodeID) {
         let previous = mirrors[node]!.configurations.last
         if let old = previous.flatMap({ configurations[$0] })?.voterSets,
@@ -244,7 +245,11 @@ package final class SafetyChecker: @unchecked Sendable {
                 new == configurations[previous]?.voterSets
                 && (next?.policy.durableZones ?? .max) < (configurations[previous]?.policy.durableZones ?? 0)
             let opensTerm = mirrors[node]!.entries.dropLast().last?.0 != entry.id.term
-            let keepsVotes = isRelaxed || (opensTerm && new == configurations[previous]?.voterSets)
+            let old = configurations[previous]
+            let isCorrected =
+                new == old?.voterSets && next?.members.map(\.id) == old?.members.map(\.id)
+                && old?.members.contains { $0.zone != nil && $0.zone != next?.zone(of: $0.id) } == true
+            let keepsVotes = isRelaxed || isCorrected || (opensTerm && new == configurations[previous]?.voterSets)
             let isTakenBack =
                 previous.term == entry.id.term && configurations[previous]?.isJoint == true
                 && new == configurations[previous].map { [$0.voterSets[0]] }

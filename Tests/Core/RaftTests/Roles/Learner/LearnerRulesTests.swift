@@ -10,9 +10,26 @@ struct LearnerRulesTests {
     func noTimer() {
         let desk = Desk(LearnerRules(), me: 4, log: [1], learners: [4])
         desk.expectBegin()
-        #expect(desk.rules.deadline(desk.state) == nil)
+        #expect(desk.summary.timerStartedAt == nil)
         desk.expect(.tick)
         desk.expect(.overslept(.seconds(9)))
+    }
+
+    @Test("A learner greets the voters only while no leader contacts it, and until it hears of its removal")
+    func inquires() throws {
+        let desk = Desk(LearnerRules(), me: 4, log: [1], learners: [4])
+        desk.expectBegin()
+        func greets(isLed: Bool) throws -> Bool {
+            let deadline = desk.rules.deadline(desk.state)
+            desk.now = try #require(deadline)
+            if isLed { desk.state.lastLeaderContact = desk.now }
+            return desk.step([.tick]).acts.contains(.greet([1, 2, 3]))
+        }
+        #expect(try !greets(isLed: true))
+        #expect(try greets(isLed: false))
+        #expect(desk.step([.peer(.removed(by: 1))]).acts.contains(.setGate(.removed(.init(leader: nil)))))
+        let deadline = desk.rules.deadline(desk.state)
+        #expect(deadline == nil)
     }
 
     @Test("A learner appends and acknowledges entries like a follower")

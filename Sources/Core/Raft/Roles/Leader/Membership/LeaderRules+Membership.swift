@@ -10,7 +10,10 @@ extension LeaderRules {
             effects.add(.fail([order.call], refusal))
             return
         }
-        if let next = relaxed(for: order, state) {
+        let correction = self.correction(by: order.request, state)
+        if case .refused(let error)? = correction { return effects.add(.fail([order.call], error)) }
+        let corrected: ClusterConfiguration? = if case .next(let next)? = correction { next } else { nil }
+        if let next = corrected ?? relaxed(for: order, state) {
             membershipWork.relaxing.append(.init(call: order.call, deadline: order.timeout.map { state.now + $0 }))
             return enter(next, &state, &effects)
         }
@@ -97,7 +100,7 @@ extension LeaderRules {
 
     /// The next configuration, if the request asks for fewer copies while other changes must wait for a commit.
     ///
-    /// This change alone is made even then, or the loss of a zone with the leader could never be overcome. No vote changes,
+    /// This change is made even then, or the loss of a zone with the leader could never be overcome. No vote changes,
     /// so every quorum stays the same, whatever is not committed yet.
     private func relaxed(for order: PendingMembershipChange, _ state: borrowing NodeState) -> ClusterConfiguration? {
         guard case .durableZones(let count) = order.request, let configuration = state.membership.current,
@@ -121,7 +124,9 @@ extension LeaderRules {
                     id: transfer.target, address: state.membership.current?.address(of: transfer.target)))
         }
         if membershipWork.stepDownDeadline != nil { return state.notLeader() }
-        let needsNoCommit = order.request == .durableZones(1) || relaxed(for: order, state) != nil
+        let needsNoCommit =
+            order.request == .durableZones(1) || relaxed(for: order, state) != nil
+            || correction(by: order.request, state) != nil
         guard state.commitIndex >= openingIndex || (needsNoCommit && hasOpened) else {
             return RaftError(
                 .notCommittedInTerm,

@@ -217,7 +217,9 @@ extension LeaderRules {
 }
 
 extension ClusterConfiguration.Member {
-    fileprivate func canReplace(_ other: Self) -> Bool { zone == other.zone && isWitness == other.isWitness }
+    fileprivate func canReplace(_ other: Self) -> Bool {
+        ZoneID.areSame(zone, other.zone) && isWitness == other.isWitness
+    }
 
     fileprivate var kindAndZone: String {
         (isWitness ? "that is a witness" : "that keeps data") + (zone.map { " in zone \($0)" } ?? " and has no zone")

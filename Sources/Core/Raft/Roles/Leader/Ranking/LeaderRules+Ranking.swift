@@ -69,7 +69,7 @@ extension LeaderRules {
         var voter = LeaderRanking.Voter(id)
         let preference = state.membership.current?.preference(of: id)
         (voter.isPermitted, voter.isPreferred) = (preference != .never, preference == .preferred)
-        if let zone = origins.busiestZone { voter.isAtWrites = state.membership.current?.zone(of: id) == zone }
+        if let zone = origins.busiestZone { voter.isAtWrites = state.membership.current?.zoneID(of: id) == zone }
         return voter
     }
 

@@ -11,9 +11,9 @@ struct WriteOrigins: Sendable {
     /// The writes in this window by the member nearest to their caller. It has a key for each member, and no others.
     private var counts: [NodeID: UInt64] = [:]
     /// The zone that had most writes in the last windows, and the number of these windows.
-    private var streak: (zone: String, count: Int)?
+    private var streak: (zone: ZoneID, count: Int)?
 
-    var busiestZone: String? { streak.flatMap { $0.count >= Self.windowCount ? $0.zone : nil } }
+    var busiestZone: ZoneID? { streak.flatMap { $0.count >= Self.windowCount ? $0.zone : nil } }
 
     mutating func note(_ count: UInt32, near member: NodeID) { counts[member]? &+= UInt64(count) }
 
@@ -26,8 +26,8 @@ struct WriteOrigins: Sendable {
             let total = UInt64(last.distance(above: start.last))
             let unknown = total - min(total, counts.values.reduce(0, &+))
             counts[leader]? &+= unknown
-            let zone = configuration.zones.first { zone in
-                let sum = counts.reduce(UInt64(0)) { configuration.zone(of: $1.key) == zone ? $0 &+ $1.value : $0 }
+            let zone = configuration.zones.map(ZoneID.init).first { zone in
+                let sum = counts.reduce(UInt64(0)) { configuration.zoneID(of: $1.key) == zone ? $0 &+ $1.value : $0 }
                 return total >= Self.leastWrites && sum >= total - total / 3
             }
             streak = zone.map { ($0, streak?.zone == $0 ? (streak?.count ?? 0) + 1 : 1) }

@@ -77,6 +77,8 @@ extension LeaderRules {
             progress[at].facts.declinesLeadership = reply.declinesLeadership
             progress[at].facts.failedLinkCount = Int(reply.failedLinkCount)
             progress[at].facts.writeTime = .milliseconds(reply.writeMilliseconds)
+            progress[at].presence.noteWriteTime(
+                .milliseconds(reply.writeMilliseconds), ofLeader: state.writeTime, now: state.now)
             noteApplied(reply, at, state)
             if let missing = reply.missingPeers {
                 progress[at].facts.missingPeers = missing
@@ -112,9 +114,10 @@ extension LeaderRules {
     }
 
     mutating func replicate(_ at: Int, _ state: borrowing NodeState, _ effects: inout Effects) {
-        guard let stream = progress[at].stream, !progress[at].facts.isIncompatible else { return }
+        guard let stream = progress[at].stream, progress[at].witness.isKnown, !progress[at].facts.isIncompatible
+        else { return }
         let last = progress[at].isWitness ? lastForWitness(state) : state.log.last.index
-        let leavesOutCommands = progress[at].witness.isRecorded
+        let leavesOutCommands = progress[at].isWitness
         updateSnapshotTransfer(at, state, &effects)
         if progress[at].awaitsRelay { return }
         while true {
@@ -176,9 +179,9 @@ extension LeaderRules {
     /// Numbers the zones that are not this leader's own. A zone that a member has named counts before it is recorded, so
     /// that a new member in a distant zone can get its first snapshot from a relay.
     mutating func noteZones(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) {
-        let own = configuration.zone(of: state.me) ?? state.settings.zone
-        let zones = progress.map { configuration.zone(of: $0.peer) ?? $0.facts.zone }
-        let distant = own == nil ? [] : Set(zones.compactMap(\.self)).subtracting([own ?? ""]).sorted()
+        let own = configuration.zoneID(of: state.me) ?? state.settings.zone.map(ZoneID.init)
+        let zones = progress.map { configuration.zoneID(of: $0.peer) ?? $0.facts.zone.map(ZoneID.init) }
+        let distant = own == nil ? [] : Set(zones.compactMap(\.self)).filter { $0 != own }.sorted()
         for at in progress.indices {
             // A witness that was removed still gets the entries up to its removal.
             if configuration.contains(progress[at].peer) {

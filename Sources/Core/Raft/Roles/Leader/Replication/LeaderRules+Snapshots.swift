@@ -62,12 +62,12 @@ extension LeaderRules {
         _ effects: inout Effects
     ) {
         // The peer waits for the next leader; see `transferToPreferred`.
-        guard progress[at].witness.isRecorded || !isOutvoted(state.me, state) else { return }
+        guard progress[at].isWitness || !isOutvoted(state.me, state) else { return }
         effects.info("node \(progress[at].peer) needs a snapshot: sending \(manifest)")
         progress[at].becomeSnapshot(manifest, now: state.now)
         let order = OutgoingSnapshot(
             term: state.currentTerm, leader: state.me, stream: stream,
-            manifest: progress[at].witness.isRecorded ? manifest.withoutState : manifest,
+            manifest: progress[at].isWitness ? manifest.withoutState : manifest,
             isLongWay: state.settings.compressesForDistantMembers && progress[at].contact.isLongWay)
         effects.add(.sendSnapshot(progress[at].peer, order))
     }
@@ -168,7 +168,7 @@ extension LeaderRules {
         for push in pushes.indices where newest.last.index >= pushes[push].index {
             for peer in pushes[push].peers {
                 guard let at = position(of: peer), let stream = progress[at].stream, !progress[at].facts.isIncompatible,
-                    !pushes[push].sent.contains(where: { $0 == (peer, stream) })
+                    progress[at].witness.isKnown, !pushes[push].sent.contains(where: { $0 == (peer, stream) })
                 else { continue }
                 pushes[push].sent.removeAll { $0.peer == peer }
                 pushes[push].sent.append((peer, stream))

@@ -4,6 +4,10 @@ struct PeerFacts: Sendable {
     private(set) var incarnation: Incarnation?
     /// The zone that the peer says it is in; nil if it has nothing to record.
     var zone: String?
+    /// The same, if the peer's setting has changed; see ``ZoneSetting``.
+    var changedZone: String?
+    /// Whether the peer has answered a heartbeat on the latest stream. Until then, these facts may be of its earlier run.
+    var hasAnsweredHeartbeat = false
     /// What the peer can read and apply; nil while it cannot be reached, or if its transport does not report that.
     var versions: SupportedVersions?
     /// Whether the peer cannot read this cluster's entries, so that it gets none.
@@ -34,6 +38,7 @@ struct PeerFacts: Sendable {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }
         if successor != incarnation { successor = nil }
         self.versions = versions
+        hasAnsweredHeartbeat = false
         question = nil
         missingPeers = nil
         roundTrips = [:]

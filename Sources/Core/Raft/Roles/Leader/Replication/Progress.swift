@@ -100,7 +100,7 @@ struct Progress: Sendable {
 
     mutating func streamStarted(
         _ id: StreamID, nextIndex: LogIndex, now: Instant, incarnation: Incarnation = Incarnation(rawValue: 0),
-        versions: SupportedVersions? = nil, isWitness: Bool = false
+        versions: SupportedVersions? = nil, isWitness: Bool? = false
     ) {
         stream = id
         matchIndex = 0
@@ -110,7 +110,8 @@ struct Progress: Sendable {
         notice = CommitNotice()
         // The peer may run another release now.
         relay.isAble = false
-        witness.isClaimed = isWitness
+        witness.isClaimed = isWitness == true
+        witness.isKnown = isWitness != nil
         self.nextIndex = nextIndex
         state = .probe
         clearInflight()
@@ -193,7 +194,10 @@ struct Progress: Sendable {
         contact.roundTrip.answered(round: reply.round, now: now)
         if facts.zone != reply.zone { facts.zone = reply.zone }
         relay.isAble = reply.acceptsRelayed
+        facts.changedZone = reply.hasChangedZone ? reply.zone : nil
+        facts.hasAnsweredHeartbeat = true
         witness.isClaimed = reply.isWitness
+        witness.isKnown = true
     }
 
     /// - Parameter sender: The relay that passes the entries on; nil if they are sent directly.

@@ -23,7 +23,7 @@ extension LeaderRules {
         if let count = tooFew(among: { _ in true }) {
             return RaftError(
                 .invalidConfiguration,
-                "change refused: each write needs copies in \(wanted) zones, and the members with data would be in \(count); a member without a recorded zone counts for none. Ask for fewer copies (`raft member copies`), or name the zones of more members (`raft member zone`)"
+                "change refused: each write needs copies in \(wanted) zones, and the members with data would be in \(count); a member counts for none if its zone is not recorded, or its setting contradicts the record. Ask for fewer copies (`raft member copies`), or name the zones of more members (`raft member zone`)"
             )
         }
         let silent = end.members.map(\.id).filter { !isInContact($0, state) }

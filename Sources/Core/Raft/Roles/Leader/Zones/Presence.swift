@@ -10,6 +10,8 @@ struct Presence: Sendable {
     private(set) var advancedAt: Instant
     /// When it was last seen to be late with entries.
     var stalledAt: Instant?
+    /// Since when its writes have taken seconds, while the leader's have not.
+    private(set) var slowSince: Instant?
     /// When it last had a fault that the leader lacked.
     var worseAt: Instant?
     /// Since when it should rather lead; see ``LeaderRanking``.
@@ -29,6 +31,13 @@ struct Presence: Sendable {
     mutating func received(_ id: SnapshotID, through offset: UInt64, now: Instant) {
         if let snapshot, snapshot.id == id, snapshot.offset >= offset { return }
         (snapshot, advancedAt) = ((id, offset), now)
+    }
+
+    /// Compares the time that the peer reports for a write to its own disk with the leader's. If both are slow, a commit
+    /// without the peer would be no faster.
+    mutating func noteWriteTime(_ time: Duration, ofLeader own: Duration, now: Instant) {
+        let isSlow = time >= .seconds(2) && own < .seconds(1)
+        slowSince = isSlow ? slowSince ?? now : nil
     }
 
     /// Starts the wait for progress again. A peer that was silent may have lost a part of its snapshot.

@@ -61,7 +61,7 @@ extension LeaderRules {
         for at in progress.indices where hasWitness || progress[at].standIn != nil {
             let peer = progress[at].peer
             let storedIndex = progress[at].presence.storedIndex
-            if DataCopies(configuration, progress, state).isAbsent(peer) {
+            if DataCopies(configuration, progress, state).needsStandIn(peer) {
                 progress[at].standIn = StandIn()
             } else if progress[at].standIn?.advance(storedIndex: storedIndex, state) == true {
                 progress[at].standIn = nil

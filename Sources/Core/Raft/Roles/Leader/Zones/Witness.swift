@@ -2,18 +2,21 @@
 //
 // Why it is safe: a witness votes and acknowledges like any voter, so Raft's majorities still intersect, and nobody who
 // lacks a committed entry is elected. The rule here only holds back commits that Raft would allow: a witness stands in only
-// for voters with data that are absent, or still catch up after an absence (``StandIn``). One that is only being probed or is
-// behind is waited for. So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
+// for voters with data that are absent or have a slow disk, or still catch up afterwards (``StandIn``). One that is only being
+// probed or is behind is waited for.
+// So an acknowledged write is on as many disks as without a witness, unless the status says otherwise.
 //
 // `docs/internals/safety/zones-and-witnesses.md` has the whole argument and the model.
 
-/// Whether a peer is a witness.
+/// Whether a peer is a witness. It gets no commands or state if either the configuration or the peer says so. A peer that has
+/// said so remembers it, and never starts as a member with data that lacks them (``NodeState/refusalAsWitness``).
 struct WitnessStatus: Sendable {
-    /// Whether the configuration says so. Only then commands are left out of what it gets: without that record, it could be
-    /// started again as a member with data that lacks them.
+    /// Whether the configuration says so.
     var isRecorded = false
     /// Whether the peer says so itself.
     var isClaimed = false
+    /// Whether the peer has said what it is, in its hello or in an answer to a heartbeat. It gets nothing before.
+    var isKnown = false
 }
 
 extension Progress {
@@ -68,7 +71,7 @@ extension DataCopies {
 
     /// Whether commits wait for a voter with data, so that no witness stands in for it.
     private func isAwaited(_ id: NodeID) -> Bool {
-        guard !isAbsent(id) else { return false }
+        guard !needsStandIn(id) else { return false }
         return position(of: id).flatMap { progress[$0].standIn }?.allowsCommits != true
     }
 
@@ -88,9 +91,22 @@ extension DataCopies {
         guard !isSilent(id) else { return true }
         guard let at = position(of: id) else { return false }
         let isUnable = progress[at].cannotStore
-        let patience = isUnable ? timeout.lowerBound : max(timeout.upperBound * 4, Self.shortestStall)
-        return now - progress[at].presence.advancedAt >= patience
+        return now - progress[at].presence.advancedAt >= (isUnable ? timeout.lowerBound : longestStall)
     }
+
+    /// Whether a member's writes have taken seconds, unlike this leader's, for as long as makes a stalled member absent. So
+    /// a single slow write is waited for.
+    func hasSlowDisk(_ id: NodeID) -> Bool {
+        guard let at = position(of: id), !progress[at].isWitness, let since = progress[at].presence.slowSince else {
+            return false
+        }
+        return now - since >= longestStall
+    }
+
+    /// Whether a witness may stand in for a member. That depends on the member alone, and never on a caller's timeout.
+    func needsStandIn(_ id: NodeID) -> Bool { isAbsent(id) || hasSlowDisk(id) }
+
+    private var longestStall: Duration { max(timeout.upperBound * 4, Self.shortestStall) }
 
     /// Loading a snapshot shows no progress for a while.
     static let shortestStall = Duration.seconds(10)
@@ -111,7 +127,7 @@ extension DataCopies {
             let others = data.filter { !holders.contains($0) }
             return CopyStatus(
                 holders: holders, usualCount: min(VoterQuorum.majority(of: set.count), data.count),
-                absent: data.filter(isAbsent), catchingUp: others.filter { !isAbsent($0) })
+                absent: data.filter(needsStandIn), catchingUp: others.filter { !needsStandIn($0) })
         }.min { $0.holders.count < $1.holders.count }
     }
 }

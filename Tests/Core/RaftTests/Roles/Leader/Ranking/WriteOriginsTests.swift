@@ -28,7 +28,7 @@ struct WriteOriginsTests {
                 now += .seconds(5)
                 origins.advance(to: now, last: last, leader: 1, period: .seconds(30), configuration)
             }
-            return origins.busiestZone
+            return configuration.zones.first { ZoneID($0) == origins.busiestZone }
         }
     }
 

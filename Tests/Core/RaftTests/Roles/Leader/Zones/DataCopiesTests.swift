@@ -177,7 +177,7 @@ struct DataCopiesTests {
     @Test("A learner counts for its zone only if the configuration records it", arguments: [nil, "a", "c"])
     func recordedZones(zone: String?) throws {
         let desk = try Places.leader([2: "a", 3: "b"], voters: [1, 2, 3], policy: .init(durableZones: 2))
-        _ = Places.ask(.add(4, address: "node-4", promotedWhenReady: false, zone: zone, isWitness: false), desk)
+        _ = Places.ask(.add(4, address: "node-4", promotedWhenReady: false, zone: zone), desk)
         desk.step([.streamStarted(4, StreamID(14))])
         desk.step([Places.beats(4, desk, zone: "c")])
         write(desk, storedBy: [2, 4])

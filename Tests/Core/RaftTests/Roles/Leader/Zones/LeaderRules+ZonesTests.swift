@@ -74,18 +74,16 @@ struct LeaderRulesZonesTests {
         #expect(error?.code == .quorumAtRisk && error?.message.contains("one of them with data") == true)
     }
 
-    @Test("One entry adds a member with its zone and as a witness; a member with data does not become one")
+    @Test("One entry adds a member with its zone")
     func add() throws {
-        func add(_ id: NodeID, _ zone: String?, isWitness: Bool) -> ConfigurationRequest {
-            .add(id, address: "node-\(id)", promotedWhenReady: nil, zone: zone, isWitness: isWitness)
+        func add(_ id: NodeID, _ zone: String?) -> ConfigurationRequest {
+            .add(id, address: "node-\(id)", promotedWhenReady: nil, zone: zone)
         }
         let desk = try leader([2: "a", 3: "b"])
-        #expect(Places.ask(add(2, nil, isWitness: true), desk).error?.code == .invalidConfiguration)
-        _ = Places.ask(add(2, nil, isWitness: false), desk)
+        _ = Places.ask(add(2, nil), desk)
         #expect(desk.state.log.last.index == 3, "a request without a zone keeps the recorded one")
-        _ = Places.ask(add(4, "c", isWitness: true), desk)
-        let member = try #require(desk.state.membership.current?.member(4))
-        #expect(member.zone == "c" && member.isWitness && desk.state.log.last.index == 4)
+        _ = Places.ask(add(4, "c"), desk)
+        #expect(desk.state.membership.current?.zone(of: 4) == "c" && desk.state.log.last.index == 4)
     }
 
     @Test(

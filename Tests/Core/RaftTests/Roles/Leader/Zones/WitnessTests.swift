@@ -180,15 +180,42 @@ struct WitnessTests {
         #expect(try EntryBatch(parsing: Array(bare.bytes)) == bare)
     }
 
-    @Test("A node that calls itself a witness is recorded as one, and gets commands until then")
+    @Test("A node that calls itself a witness is recorded as one, and gets no commands before that either")
     func recorded() throws {
         let desk = try leader(isRecorded: false) { $0.timingBounds = nil }
         desk.step([Places.beats(3, desk, isWitness: true)])
         desk.step([.command("a"), .durable(desk.lastWrite!)])
         let told = appends(3, desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk)]).acts)
-        #expect(told.flatMap(\.entries).map { $0.kind(at: 0) } == [.command])
+        #expect(told.flatMap(\.entries).map { $0.kind(at: 0) } == [.blank])
         Places.pass(.ms(100), desk, answering: [2: .ms(1), 3: .ms(1)])
         #expect(desk.state.membership.current?.isWitness(3) == true)
+    }
+
+    @Test("Through a transport without hellos, a peer gets no entries until it has said what it is")
+    func unknownPeer() throws {
+        let desk = try leader(isRecorded: false) { $0.timingBounds = nil }
+        desk.step([.streamEnded(3, LeaderRulesTests.stream(3), reason: "test")])
+        var acts = desk.step([.local(.streamStarted(3, StreamID(33), isWitness: nil)), .command("secret")]).acts
+        acts += desk.step([.durable(desk.lastWrite!), Places.acknowledges(2, desk)]).acts
+        #expect(appends(3, acts).isEmpty)
+        let told = appends(3, desk.step([Places.beats(3, desk, isWitness: true)]).acts)
+        #expect(told.flatMap(\.entries).map { $0.kind(at: 0) } == [.blank])
+    }
+
+    @Test("A witness remembers what it is before it stores an entry, and then never runs as a member with data")
+    func remembers() {
+        let witness = Desk(FollowerRules(), me: 3, term: 2, log: [1]) { $0.environment.isWitness = true }
+        let append = AppendRequest(
+            term: 2, leader: 2, stream: StreamID(9), previous: LogID(1, 1), leaderCommit: 1,
+            entries: [batch(from: 2, [2])])
+        let acts = witness.step([witness.request(.append(append))]).acts
+        let beforeWrite = acts.prefix { if case .write = $0 { false } else { true } }
+        #expect(beforeWrite.contains(.rememberWitness) && beforeWrite.count < acts.count)
+
+        let restarted = Desk(FollowerRules(), me: 3, term: 2, log: [1, 2])
+        restarted.state.hasBeenWitness = true
+        let refusal = restarted.state.refusalAsWitness
+        #expect(refusal?.code == .invalidConfiguration)
     }
 
     @Test("A witness does not become the only voter, even before it is recorded", arguments: [true, false])
