@@ -37,6 +37,28 @@ private enum Entry: Replying {
     static func output(at id: LogID, padding: Int) -> [String] { ["\(id)", String(repeating: "x", count: padding)] }
 }
 
+/// Makes the calls about sessions by hand.
+private struct DirectClient {
+    let connection: RPCConnection
+    init(_ connection: RPCConnection) { self.connection = connection }
+
+    func call(_ method: RaftTransport.Method, _ request: [UInt8]) async throws -> [UInt8] {
+        try await connection.call(method, request, timeout: .seconds(120))
+    }
+
+    func register() async throws -> SessionID {
+        try RegisterSessionResponse(decoding: await call(ClientMethods.registerSession, [])).session
+    }
+
+    func propose(in session: SessionID) async throws -> [UInt8] {
+        var command: [UInt8] = []
+        Machine<Entry>.Command().encode(into: &command)
+        let number = SessionRequest(session: session, sequence: 1, lowestUnanswered: 1)
+        let request = ProposeRequest(command: command, session: number, forwards: false, wantsID: true)
+        return try await call(ClientMethods.propose, request.encoded())
+    }
+}
+
 private enum Nothing: Replying {
     static func output(at id: LogID, padding: Int) {}
 }
@@ -163,6 +185,41 @@ struct ClientWriteTests {
             #expect(named == ["\(id)", nil, applied[0], applied[1]])
             await connection.close()
         }
+    }
+
+    @Test("Another client can neither read the replies of a session, nor use, renew or close it")
+    func foreignSession() async throws {
+        try await node(Entry.self) { node in
+            try await node.write(.init(), timeout: patience)
+            let ofNode = try #require(node.sessions.owners.keys.first)
+            let own = DirectClient(try await connect(as: "ann"))
+            let other = DirectClient(try await connect(as: "bob"))
+            let session = try await own.register()
+            let first = try await own.propose(in: session)
+            for target in [session, ofNode, SessionID(session.rawValue + 1000)] {
+                let status = await #expect(throws: RPCStatus.self) { try await other.propose(in: target) }
+                #expect(status?.detail?.code == "sessionExpired")
+                let renewal = KeepSessionRequest(session: target, lowestUnanswered: 9).encoded()
+                await #expect(throws: RPCStatus.self) { try await other.call(ClientMethods.keepSession, renewal) }
+                _ = try await other.call(ClientMethods.closeSession, CloseSessionRequest(session: target).encoded())
+            }
+            #expect(try await own.propose(in: session) == first)
+            #expect(node.sessions.owners[ofNode] != nil)
+            // As a member of 0.8.0 registers it.
+            _ = try await other.propose(in: node.sessions.register())
+            for client in [own, other] { await client.connection.close() }
+        }
+    }
+
+    private func connect(as name: String) async throws -> RPCConnection {
+        var files = lab.files(9)
+        files.certificate = lab.directory.file("\(name).pem")
+        files.key = lab.directory.file("\(name)-key.pem")
+        try lab.authority.issue(Principal(cluster: "test", role: .client, name: name)).write(
+            certificate: files.certificate, key: files.key)
+        return try await RPCConnection.connect(
+            to: addresses[0], tls: TLSContext(files), purpose: .client, on: MultiThreadedEventLoopGroup.singleton,
+            timeout: patience)
     }
 
     @Test("A client takes an output that is Void")

@@ -142,9 +142,9 @@ public struct Configuration: Sendable {
     /// be above the upper bound of ``electionTimeout``. The leader's clock decides when to propose the expiry, and the
     /// log decides whether it happens. See ``SessionID``.
     public var sessionTimeout: Duration = .seconds(3600)
-    /// The most open sessions, up to 2³⁰. One more ends the session that has been silent the longest. Every node keeps
-    /// all sessions in memory, so their replies take up to this many times ``maximumSessionReplyBytes``, plus
-    /// ``maximumSharedReplyBytes``.
+    /// The most open sessions, up to 2³⁰. One more ends a session of the client that has the most: the one that has been
+    /// silent the longest. Every node keeps all sessions in memory, so their replies take up to this many times
+    /// ``maximumSessionReplyBytes``, plus ``maximumSharedReplyBytes``.
     public var maximumSessions = 4096
     /// The most commands of one session with unacknowledged replies, up to 2³⁰. Further commands are refused.
     public var maximumSessionReplies = 256

@@ -35,8 +35,7 @@ extension RaftNode {
             _ session: SessionID, forwarding: Forwarding = .never, within timeout: Duration? = nil
         ) async throws(RaftError) { _ = try await perform(.close(session), forwarding, timeout) }
 
-        /// Like ``register(forwarding:within:)``, with a completion handler. With an owner, the caller must know that every
-        /// member can read one.
+        /// Like ``register(forwarding:within:)``, with a completion handler.
         package func register(
             for owner: SessionOwner? = nil, forwarding: Forwarding = .never, within timeout: Duration? = nil,
             completion: @escaping @Sendable (Result<SessionID, RaftError>) -> Void
@@ -66,7 +65,7 @@ extension RaftNode {
             node.applier.readSessions { completion($0.summaries) }
         }
 
-        /// The owners of the sessions that this node has applied. A session never changes its owner.
+        /// The owners of the sessions that this node has applied; empty for one without. A session never changes its owner.
         package var owners: [SessionID: String] { node.applier.sessionOwners }
 
         private func perform(

@@ -12,7 +12,9 @@ extension ClientService {
         let batch = try WriteBatchRequest(decoding: call.request)
         call.count(under: batch.method)
         try call.count(as: batch.requests.count)
-        guard var commands = plainPuts(in: batch, byteCount: call.request.count) else {
+        guard var commands = plainPuts(in: batch, byteCount: call.request.count),
+            screen.admits(commands.lazy.map(\.session), of: call.principal.name)
+        else {
             for write in Self.split(call, batch) { writeKey(write) }
             return
         }

@@ -117,7 +117,7 @@ final class ClientService: Sendable {
             payload += command
             return (payload, session, put.forwards)
         }
-        guard let put else { return false }
+        guard let put, screen.admits(CollectionOfOne(put.session), of: call.principal.name) else { return false }
         var options = ProposalOptions(call, forwards: put.forwards, session: put.session)
         options.trace = call.span?.context
         node.propose(payload: put.payload, options: options) { self.answer(plainPut: call, $0) }
@@ -219,7 +219,8 @@ final class ClientService: Sendable {
         _ bare: KeyValueCommand, _ context: WriteContext, namesCaller: Bool = false,
         encode: @escaping @Sendable (KeyValueOutput) -> [UInt8]?
     ) {
-        guard namesCaller || published.isRestricted else { return submit(bare, context, isNamed: false, encode) }
+        let isOwn = screen.admits(CollectionOfOne(context.session), of: context.call.principal.name)
+        if isOwn, !namesCaller, !published.isRestricted { return submit(bare, context, isNamed: false, encode) }
         screenAndSubmit(bare, context, namesCaller: namesCaller, encode)
     }
 
@@ -479,9 +480,7 @@ final class ClientService: Sendable {
             self.screen.check(session: session, of: call.principal.name, within: call.timeout) { objection, _ in
                 switch objection {
                 case nil: proceed(self.screen.owner(call.principal.name))
-                case .failed(let error)?
-                where error.code == .sessionExpired && call.method.id == ClientMethods.closeSession.id:
-                    call.respond(SessionResponse().encoded())
+                case .failed(let error)?: SessionService<KeyValueMachine>.refuse(call, error)
                 case let objection?: self.fail(call, for: objection)
                 }
             }

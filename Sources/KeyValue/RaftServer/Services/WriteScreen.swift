@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftKeyValue
 internal import RaftKeyValueModel
+internal import RaftProcess
 
 /// Keeps requests out of the log that permissions, limits or the quota refuse, and keeps users to their own sessions.
 ///
@@ -31,19 +32,26 @@ struct WriteScreen: Sendable {
         ask(.linearizable, since: now(), timeout, done) { _ in objection(to: session, of: user) }
     }
 
+    /// Whether the sessions of these writes need no further check.
+    func admits(_ requests: some Sequence<SessionRequest?>, of user: String) -> Bool {
+        SessionScreen(node, for: user).admits(requests)
+    }
+
     /// The owner of a session that a user registers.
-    func owner(_ user: String) -> SessionOwner? {
-        guard let rights = published.policy.rights(of: user) else { return nil }
-        return SessionOwner(user, maximumCount: UInt32(clamping: rights.limits[.sessions] ?? .max))
+    func owner(_ user: String) -> SessionOwner {
+        let limit = published.policy.rights(of: user)?.limits[.sessions]
+        return SessionOwner(user, maximumCount: UInt32(clamping: limit ?? .max))
     }
 
     private func objection(to session: SessionID?, of user: String) -> Objection? {
-        guard let rights = published.policy.rights(of: user) else { return nil }
+        guard let rights = published.policy.rights(of: user) else {
+            return session.flatMap(SessionScreen(node, for: user).refusal).map(Objection.failed)
+        }
         guard let session else {
             return rights.writesNothing
                 ? .refused(.denied(AccessDenied(user, "write any key, or have a session"))) : nil
         }
-        if let owner = node.sessions.owners[session] {
+        if let owner = node.sessions.owners[session], !owner.isEmpty {
             return owner == user ? nil : .refused(.denied(AccessDenied(user, "use a session of another user")))
         }
         let reason =

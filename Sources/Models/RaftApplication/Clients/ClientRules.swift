@@ -4,9 +4,6 @@ public import Raft
 ///
 /// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call
 /// decides, on any thread, so give all members the same rules.
-///
-/// Replies in sessions are not private. If one client repeats another client's request, a plain state machine returns
-/// the stored reply, provided that the client may send commands. An application returns it only to the original caller.
 public struct ClientRules<Machine: StateMachine>: Sendable {
     private var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
     /// By their names.

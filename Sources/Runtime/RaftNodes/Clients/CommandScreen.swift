@@ -1,5 +1,8 @@
 internal import RaftTransport
 
+/// Calls `completion` once, with a refusal or nil for each command of a batch, or with the error that fails the whole call.
+typealias BatchCheck = @Sendable (_ completion: @escaping @Sendable (Result<[RPCStatus?], RaftError>) -> Void) -> Void
+
 /// A last check of the commands of a call, which may have to read the state first. A host refuses with it what it has no
 /// memory for.
 ///

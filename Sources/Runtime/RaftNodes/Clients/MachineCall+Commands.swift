@@ -1,3 +1,4 @@
+internal import RaftProcess
 internal import RaftProtocol
 internal import RaftTransport
 
@@ -40,13 +41,34 @@ extension MachineCall {
         var options = ProposalOptions(call, forwards: forwards)
         options.trace = observed?.trace
         let batch = AdmittedBatch(commands: commands, refusals: refusals)
-        guard let screen, let decoded else { return propose(batch, options, outputs, scope, responder) }
-        screen(decoded, batch.commands.map(\.session)) { [self, options] result in
+        var checks: [BatchCheck] = []
+        let timeout = call.timeout ?? ServerCall.longestWait
+        if let client, let check = node.sessionCheck(of: commands, for: client.name, within: timeout) {
+            checks.append(check)
+        }
+        if let screen, let decoded {
+            let sessions = commands.map(\.session)
+            checks.append { screen(decoded, sessions, $0) }
+        }
+        guard !checks.isEmpty else { return propose(batch, options, outputs, scope, responder) }
+        Self.run(checks[...], found: commands.map { _ in nil }) { [self, options] result in
             switch result {
             case .failure(let error): responder.fail(RPCStatus(error))
             case .success(let further):
                 loop.post(Block { [self] in propose(batch.refusing(further), options, outputs, scope, responder) })
             }
+        }
+    }
+
+    /// Runs the checks in turn, and keeps the first refusal of each command.
+    private static func run(
+        _ checks: ArraySlice<BatchCheck>, found: [RPCStatus?],
+        completion: @escaping @Sendable (Result<[RPCStatus?], RaftError>) -> Void
+    ) {
+        guard let check = checks.first else { return completion(.success(found)) }
+        check { result in
+            guard case .success(let further) = result else { return completion(result) }
+            run(checks.dropFirst(), found: zip(found, further).map { $0 ?? $1 }, completion: completion)
         }
     }
 

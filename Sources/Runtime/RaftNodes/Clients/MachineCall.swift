@@ -36,7 +36,7 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
 
     func serveSession() throws(RPCStatus) {
         guard acceptsCommands, service.outputs != nil else { throw denial("send commands") }
-        try node.serveSession(call)
+        try node.serveSession(call, for: client?.name)
     }
 
     package func reading<Value>(_ what: String, _ body: () throws -> Value) throws(RPCStatus) -> Value {
@@ -85,5 +85,19 @@ extension ServingEngine {
             ofUndecodable: subject, version: raft.withStatus { $0.applicationVersion }, because: final.message)
         return refusal.map { RPCStatus($0) } ?? final
     }
-    fileprivate func serveSession(_ call: ServerCall) throws(RPCStatus) { try SessionService(raft).serve(call) }
+    fileprivate func serveSession(_ call: ServerCall, for client: String?) throws(RPCStatus) {
+        try SessionService(raft, for: client).serve(call)
+    }
+
+    /// Nil if the client is known to own the sessions of these commands.
+    func sessionCheck(of commands: [EncodedCommand], for client: String, within timeout: Duration) -> BatchCheck? {
+        let screen = SessionScreen(raft, for: client)
+        guard !screen.admits(commands.lazy.map(\.session)) else { return nil }
+        let sessions = commands.map { $0.session?.session }
+        return { completion in
+            screen.check(sessions, within: timeout) { result in
+                completion(result.map { refusals in refusals.map { $0.map { RPCStatus($0) } } })
+            }
+        }
+    }
 }

@@ -13,9 +13,36 @@ package struct SessionService<Machine: StateMachine>: Sendable {
     private let node: RaftNode<Machine>
     private let admit: Admission
 
-    package init(_ node: RaftNode<Machine>, admit: @escaping Admission = { _, _, proceed in proceed(nil) }) {
+    package init(_ node: RaftNode<Machine>, admit: @escaping Admission) {
         self.node = node
         self.admit = admit
+    }
+
+    /// Serves one client, and keeps it to its own sessions.
+    ///
+    /// - Parameter client: nil for a host, which is trusted.
+    package init(_ node: RaftNode<Machine>, for client: String?) {
+        self.init(node) { call, session, proceed in
+            guard let client else { return proceed(.members) }
+            let screen = SessionScreen(node, for: client)
+            guard let session, !screen.admits(session) else { return proceed(SessionOwner(client)) }
+            screen.check([session], within: call.timeout ?? ServerCall.longestWait) { result in
+                switch result {
+                case .failure(let error): call.fail(RPCStatus(error))
+                case .success(let refusals):
+                    guard let refusal = refusals[0] else { return proceed(nil) }
+                    Self.refuse(call, refusal)
+                }
+            }
+        }
+    }
+
+    /// Fails a call about a session. Closing one that has ended is harmless.
+    package static func refuse(_ call: ServerCall, _ error: RaftError) {
+        guard error.code == .sessionExpired, call.method.id == ClientMethods.closeSession.id else {
+            return call.fail(RPCStatus(error))
+        }
+        call.respond(SessionResponse().encoded())
     }
 
     package func offer(_ table: inout ServiceTable) {

@@ -144,6 +144,27 @@ struct TenantTests {
         for lab in labs { await lab.stop() }
     }
 
+    @Test("A session belongs to its client, also without permissions")
+    func withoutPermissions() async throws {
+        let labs = try await EtcdLab.pair()
+        let lab = labs[0]
+        let session = try await lab.registerSession(of: "a")
+        let first = try await lab.put("key", by: "a", in: session)
+        let number = SessionRequest(session: session, sequence: 9, lowestUnanswered: 9)
+        let calls = [
+            (ClientMethods.put, PutRequest(key: key, value: [1], session: number).encoded()),
+            (ClientMethods.delete, DeleteRequest(key: key, session: number).encoded()),
+            (ClientMethods.keepSession, KeepSessionRequest(session: session, lowestUnanswered: 9).encoded()),
+        ]
+        for (method, request) in calls {
+            let status = await #expect(throws: RPCStatus.self) { try await lab.call(method, request, by: "b") }
+            #expect(status?.detail?.code == "sessionExpired")
+        }
+        try await lab.call(ClientMethods.closeSession, CloseSessionRequest(session: session).encoded(), by: "b")
+        #expect(try await labs[1].put("key", by: "a", in: session) == first)
+        for lab in labs { await lab.stop() }
+    }
+
     @Test("Every attempt of a command in a session gets the first answer, although the user's room has changed")
     func retries() async throws {
         let labs = try await tenants(limits: [.bytes: 500])

@@ -121,7 +121,7 @@ extension RaftNode {
     }
 
     private func register() {
-        sessions.register(forwarding: .toLeader(), within: Self.defaultTimeout) { [self] result in
+        sessions.register(for: .members, forwarding: .toLeader(), within: Self.defaultTimeout) { [self] result in
             var failed: [QueuedWrite] = []
             let isFinal = result.failure.map { !isTemporary($0) } ?? false
             continueWrites(afterPause: result.failure != nil) { queue in

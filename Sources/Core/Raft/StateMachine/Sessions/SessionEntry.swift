@@ -11,12 +11,15 @@ struct SessionLimits: Hashable, Sendable {
     var owner: SessionOwner?
 }
 
-/// The user to whom a session belongs.
+/// The client to whom a session belongs.
 package struct SessionOwner: Hashable, Sendable {
     /// ASCII, so that all nodes compare names alike.
     let name: String
     /// The most sessions of this user. Registering another one ends its session that has been silent for longest.
     let maximumCount: UInt32
+
+    /// Owns the sessions of nodes and hosts themselves. No client can have this name.
+    package static let members = SessionOwner("(members)")
 
     package init(_ name: String, maximumCount: UInt32 = .max) {
         self.name = name

@@ -117,7 +117,7 @@ struct SessionTable: Sendable, Equatable {
 
     /// Never iterated where the order matters.
     private(set) var sessions: [SessionID: Session] = [:]
-    /// The owners of the sessions that have one.
+    /// The owner of each session; empty for one that was registered without.
     private(set) var owners: [SessionID: String] = [:]
     private(set) var replyCount = 0
     private(set) var replyBytes = 0
@@ -222,7 +222,7 @@ struct SessionTable: Sendable, Equatable {
         if let newest = evictionOrder.first, session.lastActive < newest.lastActive { evictionOrder = [] }
         lastFound = nil
         sessions[id] = session
-        if let owner = session.owner { owners[id] = owner }
+        owners[id] = session.owner ?? ""
         replyCount += session.records.count
         replyBytes += session.replyBytes
     }
@@ -245,7 +245,7 @@ struct SessionTable: Sendable, Equatable {
     mutating func remove(_ id: SessionID) {
         lastFound = nil
         guard let session = sessions.removeValue(forKey: id) else { return }
-        if session.owner != nil { owners[id] = nil }
+        owners[id] = nil
         replyCount -= session.records.count
         replyBytes -= session.replyBytes
         note(id)
