@@ -143,11 +143,11 @@ struct JSONDecodingTests {
         #expect(try CodedValue.json(Date.distantPast) == "-63114076800.0")
     }
 
-    @Test("A whole number with a point, a decimal in a string, an offset without a colon and a BOM are read")
+    @Test("A whole number with a point, a decimal in a string and an offset without a colon are read")
     func usualForms() throws {
         let integers = try CodedValue.value([Int].self, fromJSON: "[2.0, -2.50e1, 1E3, -0.0, 9007199254740993.0]")
         #expect(integers == [2, -25, 1000, 0, 9_007_199_254_740_993])
-        let usual = "\u{FEFF}" + #"{"amount":"12.50","due":"2001-01-01T01:00:07+0100"}"#
+        let usual = #"{"amount":"12.50","due":"2001-01-01T01:00:07+0100"}"#
         let invoice = Invoice(amount: 12.5, due: Date(timeIntervalSinceReferenceDate: 7))
         #expect(try CodedValue.value(Invoice.self, fromJSON: usual) == invoice)
 

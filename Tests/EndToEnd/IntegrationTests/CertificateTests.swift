@@ -181,7 +181,7 @@ struct CertificateTests {
         let verdict = try await cluster.run(
             "cert", "verify", "client-mallory.pem", "--cluster", "test", "--crl", "crl.pem")
         #expect(verdict.code == 0, "\(verdict.text)")
-        try await cluster.require("cert", "revoke", "client-mallory.pem")
+        try await cluster.writeList("client-mallory.pem")
         let listed = ContinuousClock.now
         try await eventually("the revoked client is disconnected") {
             do {
@@ -207,7 +207,7 @@ struct CertificateTests {
         // A revoked member that reads the list first closes its own connections, and leaves none for the leader to end.
         // So it is paused while the list arrives. The list is made beforehand, because a long pause ends them too.
         try FileManager.default.copyItem(atPath: cluster.file("crl.pem"), toPath: cluster.file("next-crl.pem"))
-        try await cluster.require("cert", "revoke", "peer-\(follower).pem", "--crl", "next-crl.pem")
+        try await cluster.writeList("peer-\(follower).pem", "--crl", "next-crl.pem")
         cluster.programs[follower]?.signal(SIGSTOP)
         defer { cluster.programs[follower]?.signal(SIGCONT) }
         try #require(rename(cluster.file("next-crl.pem"), cluster.file("crl.pem")) == 0)

@@ -73,7 +73,7 @@ struct RevocationTests {
         let cluster = try await ServedCluster(1)
         try await cluster.bootstrap([1])
         try await cluster.putUntilDone("a", "1")
-        try await cluster.require("cert", "revoke", "peer-1.pem")
+        try await cluster.writeList("peer-1.pem")
         let refused = try await cluster.run("cert", "revoke", "--context", ".", "--timeout", "60s")
         #expect(refused.code == 1 && refused.errors.contains("--force"), "\(refused.errors)")
         let sent = try await cluster.require("cert", "revoke", "--context", ".", "--timeout", "60s", "--force")
@@ -88,7 +88,7 @@ struct RevocationTests {
         let cluster = try await ServedCluster(1)
         try await cluster.bootstrap([1])
         try await cluster.putUntilDone("a", "1")
-        try await cluster.require("cert", "revoke", "peer-1.pem")
+        try await cluster.writeList("peer-1.pem")
         let sent = try await cluster.run(
             "cert", "revoke", "client-app.pem", "--context", ".", "--timeout", "60s", "--force")
         #expect(sent.errors.contains("an earlier revocation that also shuts out node 1"), "\(sent.errors)")
@@ -100,7 +100,7 @@ struct RevocationTests {
     func shutOut(program: String) async throws {
         let cluster = try await ServedCluster(3)
         cluster.program = program
-        try await cluster.require("cert", "revoke", "peer-2.pem", "peer-3.pem", "--crl", "data-1.revocations")
+        try await cluster.writeList("peer-2.pem", "peer-3.pem", "--crl", "data-1.revocations")
         try await cluster.bootstrap([1, 2, 3])
         let client = try TLSContext(
             certificate: cluster.file("client-app.pem"), key: cluster.file("client-app-key.pem"),
@@ -137,7 +137,7 @@ struct RevocationTests {
             "cert", "revoke", "--serial", serial, "--context", ".", "--ca", "staff.crt", "--ca-key", "staff.key")
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
         let unknown = try await cluster.run("cert", "revoke", "--serial", "1234", "--context", ".", "--timeout", "60s")
-        #expect(unknown.code == 0 && unknown.errors.contains("has no certificate with the serial 1234"))
+        #expect(unknown.code == 5 && unknown.errors.contains("has no certificate with the serial 1234"))
     }
 
     @Test("A certificate of an intermediate in the folder is not reported as revoked by the root")
@@ -145,10 +145,37 @@ struct RevocationTests {
         let (cluster, way) = (try await ServedCluster(1), RevocationWay.byIntermediate)
         try await cluster.shell(RevocationWay.allowIntermediates + "\n" + way.issue)
         let serial = try CertificateInfo.inspect(cluster.file(way.stem(of: "admin", isTwin: false) + ".pem")).serial
-        #expect(try await cluster.run("cert", "revoke", "--name", "admin/8").code == 1)
-        #expect(try await cluster.run("cert", "revoke", "--serial", serial, "--ca", "ca.pem").code == 1)
+        func revoke(_ arguments: String...) async throws -> Int32 {
+            try await RaftProgram.run(
+                ["cert", "revoke"] + arguments, environment: ["RAFT_CONTEXT": "none"], in: cluster.directory.path
+            ).code
+        }
+        #expect(try await revoke("--name", "admin/8") == 1)
+        #expect(try await revoke("--serial", serial, "--ca", "ca.pem") == 1)
         try await cluster.shell(way.revoke)
-        #expect(try await cluster.run("cert", "revoke", "--serial", serial).code == 0)
+        #expect(try await revoke("--serial", serial) == 4, "only the members lack the list")
+    }
+
+    @Test("Exit code 0 means that the key is refused, whatever names the context")
+    func exitCode() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.shell(
+            """
+            $RAFT cert issue --cluster test --role admin --name ann --cert thief.crt --key thief.key
+            $RAFT cert issue --cluster staging --role client --name bob
+            """)
+        try await cluster.bootstrap([1])
+        for variable in ["RAFT_CONTEXT", "RAFT_CONTXET"] {
+            let ending = try await RaftProgram.shell(
+                "unset RAFT_CONTEXT; mkdir -p raft-dev; \(variable)=none $RAFT cert revoke thief.crt",
+                in: cluster.directory.path)
+            #expect(ending.code == (variable == "RAFT_CONTEXT" ? 4 : 2), "\(ending.errors)")
+        }
+        #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
+        try await cluster.require("cert", "revoke", "thief.crt")
+        #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
+        let foreign = try await cluster.run("cert", "revoke", "client-bob.pem", "--timeout", "60s")
+        #expect(foreign.code == 4 && foreign.errors.contains("send it to cluster staging"), "\(foreign.errors)")
     }
 
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")

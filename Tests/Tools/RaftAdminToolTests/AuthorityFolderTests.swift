@@ -34,7 +34,7 @@ struct AuthorityFolderTests {
     }
 
     private func revoke(_ arguments: String...) async throws -> Set<String> {
-        try await CertRevoke.parse(arguments + authority("prod/ca") + ["--crl", file("prod/crl")]).run()
+        try await CertRevoke.parse(arguments + authority("prod/ca") + ["--crl", file("prod/crl")]).writeOnly()
         return Set(try RevocationSummary.inspect(file("prod/crl")).flatMap(\.serials))
     }
 

@@ -172,11 +172,37 @@ struct BundleTests {
         #expect(try CertificateInfo.inspect(#require(context.admin).certificate).uris == ["raft://prod/admin/ops"])
     }
 
+    @Test("A folder whose files were saved as UTF-16 gives the same bundles")
+    func savedOnWindows() throws {
+        try write("prod/identities.txt", "authority-file=ca.pem issues=peer,admin,client\n")
+        _ = try folder.update(settings: [], renewingFor: nil)
+        let before = try bundle("a")
+        for name in ["cluster.json", "context.json", "identities.txt", "ca.pem"] {
+            let saved = try #require(("\u{FEFF}" + text("prod/" + name)).data(using: .utf16LittleEndian))
+            try saved.write(to: URL(fileURLWithPath: folder.file(name)))
+        }
+        _ = try folder.update(settings: [], renewingFor: nil)
+        #expect(try bundle("a") == before)
+    }
+
+    @Test("A mistake in cluster.json is named with its place, and an unreadable list makes no bundle")
+    func mistakes() throws {
+        let plan = try text("prod/cluster.json")
+        func problem() -> String { refusal { _ = try folder.update(settings: [], renewingFor: nil) } }
+        try write("prod/cluster.json", plan.replacing("\"address\"", with: "\"adress\""))
+        #expect(problem().contains("\"machines.0.address\" is missing"))
+        try write("prod/cluster.json", "{\n\"cluster\": \"prod\"\n\"machines\": []\n}")
+        #expect(problem().contains("near line 3"))
+        try write("prod/cluster.json", plan)
+        try write("prod/ca.pem", text("prod/ca.pem") + "-----BEGIN CRL-----\nAAAA\n-----END CRL-----\n")
+        #expect(problem().contains("1 cannot be read"))
+    }
+
     private func revoke(_ arguments: String...) async throws {
         let files = [
             "--ca", folder.file("ca.pem"), "--ca-key", folder.file("ca-key.pem"), "--crl", folder.file("crl.pem"),
         ]
-        try await CertRevoke.parse(arguments + files).run()
+        try await CertRevoke.parse(arguments + files).writeOnly()
     }
 
     @Test("Bundles get each revocation, and an installed node takes it without losing its own changes")
@@ -358,7 +384,7 @@ struct BundleTests {
         }
         try await CertRevoke.parse([
             "--serial", serial, "--ca", old, "--ca-key", oldKey, "--crl", folder.file("crl.pem"),
-        ]).run()
+        ]).writeOnly()
         try await revoke("--name", "client/app")
     }
 
@@ -383,7 +409,7 @@ struct BundleTests {
         _ = try shop.update(settings: [], renewingFor: 2)
         try await CertRevoke.parse([
             "--name", "peer/2", "--earlier", "--ca", ca, "--ca-key", key, "--crl", shop.file("crl.pem"),
-        ]).run()
+        ]).writeOnly()
 
         _ = try system.install(.decode(text("shop/b.bundle"), from: "b"), start: .join, replacing: false)
         #expect(try variables()["RAFT_PEER_CA"] == "/etc/raft/members.pem" && text("etc/raft/member.pem") != first)

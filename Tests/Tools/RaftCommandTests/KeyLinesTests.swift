@@ -63,17 +63,21 @@ struct KeyLinesTests {
         #expect(try KeyLines.parse(text.utf8, number: 1)?.lease == id)
     }
 
-    @Test("Text is the same in UTF-8 and UTF-16, with and without a byte order mark, however it is divided")
-    func encodings() throws {
-        let text = "{\"key\":\"ä😀\"}\r\n"
-        for encoding in [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian] {
-            for mark in ["", "\u{FEFF}"] {
-                let bytes = Array(try #require((mark + text).data(using: encoding)))
-                var decoder = TextDecoder()
-                let decoded = bytes.flatMap { decoder.add([$0], isLast: false) } + decoder.add([], isLast: true)
-                #expect(decoded == Array(text.utf8), "\(encoding)")
-            }
+    @Test(
+        "Lines are the same in UTF-8 and UTF-16, also if a character has the byte of a line feed",
+        arguments: [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian])
+    func encodings(encoding: String.Encoding) throws {
+        let expected = ["ä😀\r", "", "\u{10A}\u{A05}\u{100}\u{A05}", String(repeating: "😀x", count: 40_000), "last"]
+        let saved = try #require(("\u{FEFF}" + expected.joined(separator: "\n")).data(using: encoding))
+        let pipe = Pipe()
+        DispatchQueue.global().async {
+            for piece in [saved.prefix(1), saved.dropFirst()] { pipe.fileHandleForWriting.write(piece) }
+            try? pipe.fileHandleForWriting.close()
         }
+        var reader = LineReader(file: pipe.fileHandleForReading.fileDescriptor)
+        var lines: [[UInt8]] = []
+        while let line = try reader.next() { lines.append(line) }
+        #expect(lines == expected.map { Array($0.utf8) })
     }
 
     @Test("Puts are grouped into batches that a server accepts, and a repeated key goes into the next batch")

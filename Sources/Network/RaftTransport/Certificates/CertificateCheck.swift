@@ -90,6 +90,11 @@ package struct CertificateCheck: Sendable {
             let found = try rules.identify(leaf) { trust.issuers(of: leaf, chain: above) }
             principal = found.principal
             note("names exactly one identity", nil)
+            // The node's own certificate is unknown here.
+            let stranger = Identities(files, contents, member: [])
+            if (try? stranger.identify(leaf) { trust.issuers(of: leaf, chain: above) }) == nil {
+                note("needs a node with a certificate of the same authority, which has rules but no scope", nil)
+            }
             if let rule = found.rule, let identities { note("is \(principal) by \(rule) of \(identities)", nil) }
         } catch {
             note("names exactly one identity", error.message)
@@ -129,7 +134,7 @@ package struct CertificateCheck: Sendable {
         var reading = TLSReading(files, readsPair: false)
         var revocations = RevocationSet()
         reading.merge(with: &revocations)
-        return (withoutLists.map { Identities(files, $0).warnings } ?? []) + revocations.skippedLists
+        return (withoutLists.map { Identities(files, $0, member: []).warnings } ?? []) + revocations.skippedLists
     }
 
     private var files: TLSFiles {

@@ -26,6 +26,18 @@ package struct OfflineRevocations {
         set.add(lists, signedBy: signers)
     }
 
+    /// Says why a node would refuse a file for the lists in it; nil if it would not.
+    package static func damage(inPEM bytes: [UInt8]) -> String? {
+        RevocationList.damage(in: bytes, besides: RevocationList.embedded(in: bytes))
+    }
+
+    /// Reads a file of lists, PEM or DER.
+    package static func pem(ofListFile path: String) throws(RaftError) -> [UInt8] {
+        var text: [UInt8] = []
+        for list in try RevocationList.all(in: SecureFile.read(path, .list), path: path) { text += try list.pem().utf8 }
+        return text
+    }
+
     package var serials: RevokedSerials { self.set.serials }
 
     /// The fewest lists that prove all revocations, as PEM.

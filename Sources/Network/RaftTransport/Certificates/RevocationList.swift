@@ -20,9 +20,8 @@ final class RevocationList: @unchecked Sendable {
     static func all(in bytes: [UInt8], path: String) throws(RaftError) -> [RevocationList] {
         var (lists, isWhole) = readDER(bytes)
         if lists.isEmpty {
-            (lists, isWhole) = try readPEM(bytes, path: path)
-            // The PEM reader skips other data, such as a DER list that was appended. DER has control characters.
-            isWhole = isWhole && !bytes.contains(UInt8(V_ASN1_OBJECT))
+            lists = embedded(in: bytes)
+            isWhole = damage(in: bytes, besides: lists) == nil
         }
         guard !lists.isEmpty, isWhole else {
             throw RaftError(
@@ -34,12 +33,24 @@ final class RevocationList: @unchecked Sendable {
     }
 
     /// Returns the intact lists among other PEM data.
-    static func embedded(in bytes: [UInt8]) -> [RevocationList] { (try? readPEM(bytes, path: ""))?.0 ?? [] }
-
-    private static func readPEM(_ bytes: [UInt8], path: String) throws(RaftError) -> ([RevocationList], Bool) {
-        try X509Certificate.readPEM(bytes, path: path) {
+    static func embedded(in bytes: [UInt8]) -> [RevocationList] {
+        let found = try? X509Certificate.readPEM(bytes, path: "") {
             PEM_read_bio_X509_CRL($0, nil, nil, nil).map(RevocationList.init(owning:))
         }
+        return found?.items ?? []
+    }
+
+    /// Says why a PEM file may hold more lists than were read from it; nil if it does not. OpenSSL skips what it does not
+    /// recognize.
+    static func damage(in bytes: [UInt8], besides read: [RevocationList]) -> String? {
+        let pem = PEMText(bytes)
+        if pem.hasBinaryPart {
+            return
+                "has binary data, or text in two encodings; save all of it as UTF-8, and convert a revocation list with `openssl crl -inform DER`"
+        }
+        guard pem.listCount > read.count else { return nil }
+        return
+            "has \(pem.listCount) revocation lists, of which \(pem.listCount - read.count) cannot be read; replace them with whole copies"
     }
 
     private static func readDER(_ bytes: [UInt8]) -> (lists: [RevocationList], isWhole: Bool) {

@@ -40,13 +40,12 @@ final class X509Certificate: @unchecked Sendable {
         }
     }
 
-    /// Calls `body` with an OpenSSL source that reads the bytes of a file. OpenSSL does not copy the bytes, so they
-    /// must stay in place until `body` returns.
+    /// Calls `body` with an OpenSSL source that reads a PEM file. The source is valid until `body` returns.
     static func reading<Result>(
         _ bytes: [UInt8], path: String, _ body: (OpaquePointer) throws(RaftError) -> Result
     ) throws(RaftError) -> Result {
         OpenSSLLibrary.prepare()
-        return try bytes.withUnsafeBufferPointer { bytes throws(RaftError) in
+        return try PEMText(bytes).bytes.withUnsafeBufferPointer { bytes throws(RaftError) in
             ERR_clear_error()
             guard let source = BIO_new_mem_buf(bytes.baseAddress, Int32(bytes.count)) else {
                 throw RaftError(.transport, "\(path) is empty, or there is no memory to read it")

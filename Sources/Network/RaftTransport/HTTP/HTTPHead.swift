@@ -18,6 +18,9 @@ package struct HTTPHead: Sendable {
     /// Returns one value for each line with this name, in any case.
     package func values(of name: String) -> [String] { fields[name].map(Self.trimmed) }
 
+    /// The name of each line, as it was sent.
+    package var names: [String] { fields.map(\.name) }
+
     var byteCount: Int { fields.reduce(target.utf8.count) { $0 + $1.name.utf8.count + $1.value.utf8.count } }
 
     /// Blanks around a value are no part of it (RFC 9110 §5.5). The parser removes only those in front.

@@ -12,10 +12,11 @@ struct Identities: Sendable {
     /// The mistakes, and trust that the files leave open.
     let warnings: [String]
 
-    init(_ files: TLSFiles, _ contents: TLSContents) {
+    /// - Parameter member: the chain above a member's own certificate; nil for a client.
+    init(_ files: TLSFiles, _ contents: TLSContents, member: [X509Certificate]? = nil) {
         path = files.identities?.path
         rules = contents.rules.rules
-        authorities = KnownAuthorities(contents)
+        authorities = KnownAuthorities(contents, member: member?.map(Authority.init))
         let review = TrustReview(files, contents, authorities)
         mistakes = review.mistakes
         warnings = mistakes.abridged(to: 3) + review.gaps
@@ -31,7 +32,7 @@ struct Identities: Sendable {
         let names = leaf.alternativeNames
         guard !names.uris.contains(where: { $0.lowercased().hasPrefix("raft:") }) else {
             let principal = try leaf.principal()
-            if let path, !authorities.scopes.isEmpty,
+            if let path, authorities.areRestricted,
                 let objection = authorities.objection(
                     to: principal, by: nil, chain: issuers().map(Authority.init), path)
             {

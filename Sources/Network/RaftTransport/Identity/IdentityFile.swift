@@ -15,6 +15,9 @@ package import Raft
 /// authority-file=platform.pem  issues=peer,admin
 /// ```
 ///
+/// On a member, a CA that a rule names has `issues=rules`, unless it has a scope or is in the chain of the member's own
+/// certificate.
+///
 /// The file is reloaded with the certificates. Whoever dials a node needs the rules for the node's certificate.
 ///
 /// After a reload, a connection ends if its identity has changed or is gone.
@@ -46,8 +49,8 @@ package import Raft
 /// - No CA between those and the certificate may state another domain.
 /// - A CA of another domain counts only if the rule names it.
 ///
-/// Several scopes for one CA add up. While a node cannot load its first scopes, it does not load a CA file with a new
-/// CA either. If the file becomes empty, a running node keeps its scopes until its next start. To remove them at once,
+/// Several scopes for one CA add up. While a node without scopes cannot load this file, it does not load a CA file with a
+/// new CA either. If the file becomes empty, a running node keeps its lines until its next start. To remove them at once,
 /// leave a comment in the file.
 public struct IdentityFile: Hashable, Sendable {
     public var path: String
@@ -63,6 +66,6 @@ public struct IdentityFile: Hashable, Sendable {
 
     /// Reads the file, and returns the paths after `authority-file=`.
     package func authorityFiles() throws(RaftError) -> Set<String> {
-        try IdentityRules(SecureFile.read(path, .identities), of: self).authorityFiles
+        try IdentityRules(SavedText.repairedText(SecureFile.read(path, .identities)), of: self).authorityFiles
     }
 }

@@ -7,14 +7,27 @@ struct KnownAuthorities: Sendable {
     private let files: [String: [Authority]]
     /// The scopes by the key of their authority.
     private(set) var scopes: [String: [AuthorityScope]] = [:]
+    /// The authorities that may issue only the identities of their rules, with the first of those, by key.
+    private(set) var limited: [String: IdentityRule] = [:]
 
-    init(_ contents: TLSContents) {
+    /// - Parameter member: the chain above a member's own certificate. Nil for a client, whose own authority need not be
+    ///   that of the cluster.
+    init(_ contents: TLSContents, member: [Authority]?) {
         trusted = contents.authorities.filter(\.canIssue).map(Authority.init)
         files = contents.authorityFiles
         for scope in contents.rules.scopes {
             for key in keys(scope.authorities) { scopes[key, default: []].append(scope) }
         }
+        guard let member else { return }
+        for rule in contents.rules.rules.reversed() {
+            for key in keys(rule.authorities) where scopes[key] == nil && !member.contains(where: { $0.key == key }) {
+                limited[key] = rule
+            }
+        }
     }
+
+    /// Whether there is anything that some authority may not issue.
+    var areRestricted: Bool { !scopes.isEmpty || !limited.isEmpty }
 
     func find(_ name: AuthorityName) -> [Authority] {
         switch name {
@@ -55,10 +68,10 @@ struct KnownAuthorities: Sendable {
 
     /// Returns why a chain may not issue an identity; nil if it may.
     ///
-    /// The nearest authority that has a scope, or that the rule names, decides. So an intermediate cannot escape its
+    /// The nearest authority that has a scope, or that a rule names, decides. So an intermediate cannot escape its
     /// scope through its root, nor through an authority that it creates.
     func objection(to principal: Principal, by rule: IdentityRule?, chain: [Authority], _ path: String) -> String? {
-        guard !scopes.isEmpty else { return nil }
+        guard areRestricted else { return nil }
         let named = keys(rule?.authorities.filter { !isAmbiguous($0) } ?? [])
         for authority in chain {
             let isNamed = named.contains(authority.key)
@@ -68,7 +81,12 @@ struct KnownAuthorities: Sendable {
                     "is \(principal), which is outside the scope of \(authority) in line \(own[0].line) of \(path); use another authority, or add the role there"
             }
             if isNamed { return nil }
+            if let first = limited[authority.key], !keys(rule?.authorities ?? []).contains(authority.key) {
+                return
+                    "is \(principal), but \(authority) has no scope, so it may issue only what rules such as \(first) of \(path) name it for; use another authority, or give every authority a line with issues="
+            }
         }
+        guard !scopes.isEmpty else { return nil }
         return
             "is \(principal), but its authority\(chain.first.map { " \($0)" } ?? "") has no scope in \(path); use another authority, or add a line with issues="
     }

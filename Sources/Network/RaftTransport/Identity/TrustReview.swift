@@ -29,11 +29,13 @@ struct TrustReview {
         let names = rules.flatMap(\.authorities)
         var seen: Set<String> = []
         let known = (authorities.trusted + names.flatMap(authorities.find)).filter { seen.insert($0.key).inserted }
+        let open = known.filter { authorities.limited[$0.key] == nil }
+        let unseen = authorities.keys(names).subtracting(seen).subtracting(authorities.limited.keys)
         // The roots of a trust domain succeed each other, and count as one.
-        let owners = Set(known.map { $0.trustDomain ?? $0.key }).union(authorities.keys(names).subtracting(seen))
+        let owners = Set(open.map { $0.trustDomain ?? $0.key }).union(unseen)
         guard owners.count > 1 else { return nil }
         return
-            "several authorities have no scope (\(Self.list(known))), so every authority in or under \(files.ca) can issue members and administrators; add lines such as `authority-file=FILE issues=client` to \(files.identities?.path ?? "an identities file")"
+            "several authorities have no scope (\(Self.list(open))), so every authority in or under \(files.ca) can issue members and administrators; add lines such as `authority-file=FILE issues=client` to \(files.identities?.path ?? "an identities file")"
     }
 
     private var namesakes: String? {

@@ -1,26 +1,5 @@
-internal import COpenSSL
-
-/// Finds the revocation lists in a file that cannot count. They cause warnings, because earlier releases started with such files.
+/// Finds the revocation lists in a file that can be read, but do not count.
 enum SkippedLists {
-    /// - Parameter readCount: the number of lists that OpenSSL has found in the bytes. It skips what it does not recognize.
-    static func unreadable(inCAFile path: String, _ bytes: [UInt8], readCount: Int) -> [String] {
-        let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
-        let count = lines.count { !$0.hasPrefix("#") && ($0.contains("BEGIN X509 CRL") || $0.contains("BEGIN CRL")) }
-        var warnings: [String] = []
-        if count > readCount {
-            warnings.append(
-                "\(count - readCount) of \(count) revocation lists in \(path) cannot be read, and do not count; append them again, each on lines of its own"
-            )
-        }
-        // Each list in DER has this control character.
-        if bytes.contains(UInt8(V_ASN1_OBJECT)), lines.contains(where: { $0.contains("-----BEGIN") }) {
-            warnings.append(
-                "\(path) has binary data, which does not count; if it is a revocation list, convert it with `openssl crl -inform DER`"
-            )
-        }
-        return warnings
-    }
-
     /// OpenSSL applies the holds, and it sees only the complete lists in `--crl`.
     static func ignoredHolds(inCAFile: [RevocationList], inListFile: [RevocationList]) -> [String] {
         let suspects = (inCAFile + inListFile.filter(\.isDelta)).filter { !$0.heldSerials.isEmpty }

@@ -12,7 +12,7 @@ struct TLSCheck {
 
     let contents: TLSContents
     let trust: TrustStore
-    let identities: Identities
+    private(set) var identities: Identities
     private(set) var principal: Principal?
     /// The verified chain above this side's certificate.
     private(set) var issuers: [X509Certificate] = []
@@ -30,6 +30,7 @@ struct TLSCheck {
         checkTime(chain[0], files.certificate)
         try checkChain(chain[0], above: Array(chain.dropFirst()), files, isRunning: running != nil)
         checkIdentity(chain[0], files.certificate, running)
+        if principal?.role == .peer { identities = Identities(files, contents, member: issuers) }
     }
 
     private mutating func note(_ text: String, cause: String? = nil) {

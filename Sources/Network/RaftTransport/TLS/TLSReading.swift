@@ -12,13 +12,12 @@ struct TLSReading {
     private(set) var contents: TLSContents
     private(set) var watched: [WatchedFile] = []
     private(set) var problems: [String] = []
-    /// Whether the identities file has scopes, usable or not.
-    private(set) var wantsScopes = false
+    /// Whether the identities file, or a file that it names, could not be read.
+    private(set) var lacksRules = false
     /// When each list of a changed file becomes valid, loaded or not.
     var listDates: [Int64] { changedLists.map(\.lastUpdate) }
     private var changedLists: [RevocationList] = []
     private var listsInCAFile: [RevocationList] = []
-    private var unreadableLists: [String] = []
     private let files: TLSFiles
 
     init(_ files: TLSFiles, after old: TLSContents = TLSContents(), readsPair: Bool = true) {
@@ -27,13 +26,7 @@ struct TLSReading {
         if readsPair {
             read(files.certificate, files.key) { new throws(RaftError) in new.pair = try Self.pair(files) }
         }
-        var bytes: [UInt8] = []
-        read(files.ca) { new throws(RaftError) in
-            bytes = try SecureFile.read(files.ca, .authority)
-            new.authorities = try X509Certificate.all(in: bytes, path: files.ca, .authority)
-        }
-        listsInCAFile = RevocationList.embedded(in: bytes)
-        unreadableLists = SkippedLists.unreadable(inCAFile: files.ca, bytes, readCount: listsInCAFile.count)
+        readAuthorities(files.ca)
         if let path = files.crl { readLists(path, after: old) }
         if let file = files.identities { readRules(file, after: old) }
     }
@@ -54,7 +47,7 @@ struct TLSReading {
         let ofListFile = unverified(valid + inUse)
         revocations.unverified.update(inFiles: ofCAFile + ofListFile, earlier: unverified(keptLists))
         revocations.skippedLists =
-            unreadableLists + SkippedLists.wronglySigned(ofCAFile, in: files.ca, authorities: contents.authorities)
+            SkippedLists.wronglySigned(ofCAFile, in: files.ca, authorities: contents.authorities)
             + SkippedLists.wronglySigned(ofListFile, in: files.crl ?? "", authorities: contents.authorities)
         revocations.skippedLists += SkippedLists.ignoredHolds(inCAFile: listsInCAFile, inListFile: valid + inUse)
         contents.renewals = revocations.shared.entries.map(\.list)
@@ -73,6 +66,20 @@ struct TLSReading {
         do { try body(&contents) } catch { if isRequired { problems.append(error.message) } }
     }
 
+    private mutating func readAuthorities(_ path: String) {
+        var lists: [RevocationList] = []
+        read(path) { new throws(RaftError) in
+            let bytes = try SecureFile.read(path, .authority)
+            lists = RevocationList.embedded(in: bytes)
+            let authorities = try X509Certificate.all(in: bytes, path: path, .authority)
+            if let damage = RevocationList.damage(in: bytes, besides: lists) {
+                throw RaftError(.transport, "CA file \(path) \(damage)")
+            }
+            new.authorities = authorities
+        }
+        listsInCAFile = lists
+    }
+
     private mutating func readLists(_ path: String, after old: TLSContents) {
         var lists: [RevocationList] = []
         read(path) { new throws(RaftError) in
@@ -87,23 +94,21 @@ struct TLSReading {
     }
 
     private mutating func readRules(_ file: IdentityFile, after old: TLSContents) {
-        var wanted = false
+        let problemCount = problems.count
+        defer { lacksRules = problems.count > problemCount }
         read(file.path) { new throws(RaftError) in
-            let bytes = try SecureFile.read(file.path, .identities)
+            let text = SavedText.repairedText(try SecureFile.read(file.path, .identities))
             // A failed copy leaves an empty file, which would let every authority issue every role.
-            guard !bytes.isEmpty || old.rules.scopes.isEmpty else {
+            guard !text.isEmpty || !old.rules.namesAuthorities else {
                 throw RaftError(
-                    .transport, "identities file \(file.path) is empty; to remove all scopes, leave a comment in it")
+                    .transport, "identities file \(file.path) is empty; to remove all its lines, leave a comment in it")
             }
-            wanted = IdentityRules.mentionsScopes(bytes)
-            new.rules = try IdentityRules(bytes, of: file)
-            let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline).map { line in
-                line.split { $0.isWhitespace || $0 == "\u{FEFF}" }.prefix { !$0.hasPrefix("#") }.joined(separator: " ")
+            new.rules = try IdentityRules(text, of: file)
+            let lines = text.split(whereSeparator: \.isNewline).map { line in
+                line.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.joined(separator: " ")
             }
             new.ruleLines = Set(lines.filter { !$0.isEmpty })
-            wanted = !new.rules.scopes.isEmpty
         }
-        wantsScopes = wanted
         // The old rules may stay in use, so their files are read too.
         let (needed, inUse) = (contents.rules.authorityFiles, old.rules.authorityFiles)
         contents.authorityFiles = old.authorityFiles.filter { inUse.contains($0.key) }

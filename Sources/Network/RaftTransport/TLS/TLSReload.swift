@@ -19,10 +19,9 @@ struct TLSReload {
                 let contents = reading.contents.keeping(kept, of: old.contents)
                 let checked = try TLSCheck(contents, files, runningAs: old.principal)
                 if kept.isEmpty { problems += checked.problems.map(\.text) }
-                // Without its scope, a new authority could issue members and administrators.
-                if reading.wantsScopes, contents.rules.scopes.isEmpty, contents.addsAuthorities(to: old.contents) {
-                    continue
-                }
+                // Without its scope or its rule, a new authority could issue members and administrators.
+                let lacksRules = reading.lacksRules || kept.contains(.rules)
+                if lacksRules, contents.rules.scopes.isEmpty, contents.addsAuthorities(to: old.contents) { continue }
                 guard problems.isEmpty || !changes.isEmpty,
                     checked.problems.isEmpty || Set(checked.problems.map(\.cause)).isSubset(of: present)
                 else { continue }

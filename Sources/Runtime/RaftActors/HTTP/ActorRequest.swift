@@ -1,3 +1,5 @@
+internal import RaftCommandLine
+
 /// What the head of an HTTP request asks of an actor. Pure.
 struct ActorRequest: Sendable {
     static let maximumTimeoutSeconds = 60
@@ -63,13 +65,26 @@ struct ActorRequest: Sendable {
 
     private static func key(in head: HTTPHead) throws(HTTPFailure) -> String? {
         let keys = head.values(of: "idempotency-key")
-        guard let key = keys.first else { return nil }
+        guard let key = keys.first else {
+            guard let name = head.names.first(where: resemblesKey) else { return nil }
+            throw HTTPFailure(
+                .invalidKey, "the header \(name.prefix(64)) would not make a retry safe; name it Idempotency-Key")
+        }
         // The parser replaces bytes that are not UTF-8, so different keys could become equal.
         guard keys.count == 1, (1...255).contains(key.utf8.count), key.utf8.allSatisfy({ $0 >= 0x20 && $0 < 0x7F })
         else {
             throw HTTPFailure(.invalidKey, "send one Idempotency-Key of 1 to 255 printable ASCII characters")
         }
         return key
+    }
+
+    private static func resemblesKey(_ name: String) -> Bool {
+        // Every request without a key passes here, and few headers have these letters.
+        guard name.utf8.contains(where: { "dD".utf8.contains($0) }),
+            name.utf8.contains(where: { "mMyY".utf8.contains($0) })
+        else { return false }
+        let letters: String = name.lowercased().filter(\.isLetter)
+        return letters.contains("idempot") || SimilarName.closest(to: letters, ["idempotencykey"]) != nil
     }
 
     /// The same as for this call from any other client, so that one hold covers both.

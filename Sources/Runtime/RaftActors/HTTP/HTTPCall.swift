@@ -52,7 +52,7 @@ final class HTTPCall: Sendable {
                 .overloaded, "the body has waited for other large ones until its timeout; send fewer at once")
         }
         if let hold = traps?.refusal(of: request.subject) { throw HTTPFailure(.held, hold.message) }
-        guard let json = String(validating: body.withLock({ exchange(&$0, with: []) }), as: UTF8.self) else {
+        guard let json = SavedText.text(body.withLock { exchange(&$0, with: []) }) else {
             throw HTTPFailure(.invalidJSON, "the body is not UTF-8")
         }
         return try run(traps, byteCount: json.utf8.count, isApplied: false) {

@@ -49,7 +49,7 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
             )
         }
         if key != nil, try isQuery { throw Failure(.usage, "--key is for messages, and \(name) is a query") }
-        guard let fields = json == "-" ? String(validating: try Console.readAll(), as: UTF8.self) : json else {
+        guard let fields = json == "-" ? SavedText.text(try Console.readAll()) : json else {
             throw Failure(.usage, "standard input is not UTF-8, so it is no JSON")
         }
         let context = try options.loadContext()

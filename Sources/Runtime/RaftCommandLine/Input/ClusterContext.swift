@@ -1,4 +1,4 @@
-internal import Raft
+package import Raft
 internal import RaftPlatform
 package import RaftTransport
 
@@ -53,8 +53,11 @@ package struct ClusterContext: Codable, Hashable {
     }
 
     /// The given path, else that of `RAFT_CONTEXT`, else the default.
-    package static func path(_ given: String?) -> String {
-        given ?? Console.setting(Console.environment("RAFT_CONTEXT")) ?? defaultPath()
+    package static func path(_ given: String?) throws(Failure) -> String {
+        if let path = given ?? Console.setting(Console.environment("RAFT_CONTEXT")) { return path }
+        // The default may be another cluster.
+        try VariableSpelling.check(VariableSpelling.namesInUse, against: ["RAFT_CONTEXT"])
+        return defaultPath()
     }
 
     /// Reads the certificate for `role`, and checks that it is one of this cluster.
@@ -85,10 +88,11 @@ package struct ClusterContext: Codable, Hashable {
     }
 
     /// The lists that `raft cert revoke` has written beside the CA file, so that no revoked node is trusted.
-    package static func revocations(beside ca: String) -> [UInt8] {
+    package static func revocations(beside ca: String) throws(RaftError) -> [UInt8] {
         let path = URL(fileURLWithPath: ca).deletingLastPathComponent().appendingPathComponent("crl.pem").path
         let size = (try? FileManager.default.attributesOfItem(atPath: path))?[.size] as? UInt64 ?? 0
-        return size <= 1 << 20 ? Array(FileManager.default.contents(atPath: path) ?? Data()) : []
+        guard (1...1 << 20).contains(size), access(path, R_OK) == 0 else { return [] }
+        return try OfflineRevocations.pem(ofListFile: path)
     }
 
     /// Reads a context file, or the `context.json` of a directory. Relative paths in it are resolved against the file's
@@ -109,9 +113,9 @@ package struct ClusterContext: Codable, Hashable {
         }
         var context: ClusterContext
         do {
-            context = try JSONDecoder().decode(ClusterContext.self, from: bytes)
+            context = try JSONFile.decode(ClusterContext.self, from: Array(bytes))
         } catch {
-            throw Failure(.usage, "\(path) is not a context file: \(reason(error))")
+            throw Failure(.usage, "\(path) is not a context file: \(error.reason)")
         }
         guard !context.endpoints.isEmpty else { throw Failure(.usage, "\(path) names no endpoints") }
         for endpoint in context.endpoints { try MembersArgument.checkAddress(endpoint, path) }
@@ -127,16 +131,6 @@ package struct ClusterContext: Codable, Hashable {
         context.client = context.client.map(absolute)
         context.admin = context.admin.map(absolute)
         return context
-    }
-
-    private static func reason(_ error: any Error) -> String {
-        guard let error = error as? DecodingError else { return "\(error)" }
-        return switch error {
-        case .keyNotFound(let key, _): "\"\(key.stringValue)\" is missing"
-        case .typeMismatch(_, let context), .valueNotFound(_, let context):
-            "\"\(context.codingPath.map(\.stringValue).joined(separator: "."))\" has the wrong type"
-        default: "it is not JSON; check its commas, quotes and brackets"
-        }
     }
 
     /// Writes the file atomically.

@@ -2,14 +2,16 @@
 package enum SimilarName {
     /// The name with the fewest differences, if those are few for its length.
     package static func closest(to word: String, _ names: [String]) -> String? {
-        let best = names.map { (name: $0, distance: distance(Array(word.utf8.prefix(64)), Array($0.utf8))) }
+        let best = names.map { (name: $0, distance: distance(word, $0)) }
             .min { $0.distance < $1.distance }
         guard let best, best.distance <= max(1, best.name.utf8.count / 3) else { return nil }
         return best.name
     }
 
     /// How many letters must be inserted, deleted, replaced or swapped with their neighbour.
-    private static func distance(_ a: [UInt8], _ b: [UInt8]) -> Int {
+    static func distance(_ word: String, _ name: String) -> Int {
+        let a = Array(word.utf8.prefix(64))
+        let b = Array(name.utf8)
         var rows = [Array(0...b.count)]
         for i in a.indices {
             var row = [i + 1]

@@ -36,6 +36,7 @@ package struct ServePlan: Sendable {
         _ kind: NodeStart.Starter, _ values: SettingValues, defaults: (inout ServePlan) -> Void = { _ in }
     ) throws(Failure) {
         self.init(kind)
+        try values.checkSpelling(for: kind)
         var given: [(setting: Setting, value: Setting.Given)] = []
         for setting in SettingTable.settings(of: kind) {
             if let value = try values.given(setting) { given.append((setting, value)) }

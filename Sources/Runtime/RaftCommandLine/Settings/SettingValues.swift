@@ -5,9 +5,25 @@ package struct SettingValues {
     /// By their flags. A switch that is set has the value 1.
     let flags: [String: String]
     let environment: (String) -> String?
+    /// The variables that have a value, ours or not.
+    private let names: [String]
 
-    package init(flags: [String: String] = [:], environment: @escaping (String) -> String? = Console.environment) {
-        (self.flags, self.environment) = (flags, environment)
+    /// With the environment of this process.
+    package init(flags: [String: String] = [:]) {
+        self.init(flags: flags, names: VariableSpelling.namesInUse, environment: Console.environment)
+    }
+
+    package init(flags: [String: String] = [:], names: [String] = [], environment: @escaping (String) -> String?) {
+        self.flags = flags
+        self.names = names
+        self.environment = environment
+    }
+
+    /// Refuses a variable that resembles a setting. A required one needs no such check, because it would be missing.
+    func checkSpelling(for kind: NodeStart.Starter) throws(Failure) {
+        let optional = SettingTable.settings(of: kind).filter { !$0.isRequired }
+        let flagged = Set(flags.keys.map(Setting.variable(of:)))
+        try VariableSpelling.check(names, against: optional.map(\.variable), flagged: flagged)
     }
 
     /// Nil if the setting is not given, or is a switch that is off.
@@ -24,7 +40,7 @@ package struct SettingValues {
 
     /// Returns a warning for each environment variable with our prefix that is no setting, and so has no effect.
     ///
-    /// It is no error: a setting of another release has to be ignored, and Kubernetes sets variables such as `RAFT_PORT`.
+    /// Unless it resembles one, that is no error: it may be the program's own, or a setting of another release.
     ///
     /// - Parameter program: nil if it has no `serve` command.
     package static func misspelled(
@@ -33,12 +49,10 @@ package struct SettingValues {
         let prefix = "RAFT_"
         let known = SettingTable.settings(of: kind).map { String($0.variable.dropFirst(prefix.count)) }.sorted()
         let list = program.map { "`\($0) serve --help` lists them" } ?? "docs/reference/settings.md lists them"
-        let ofClients = ["RAFT_CONTEXT", "RAFT_CODED_JSON"]
+        let ofClients = VariableSpelling.ofClients
         return variables.filter { $0.hasPrefix(prefix) && !ofClients.contains($0) }.sorted().compactMap { variable in
             let name = String(variable.dropFirst(prefix.count))
-            let words = name.split(separator: "_")
-            let isOfKubernetes = words.contains("PORT") || words.suffix(2) == ["SERVICE", "HOST"]
-            guard !known.contains(name), !isOfKubernetes else { return nil }
+            guard !known.contains(name), !VariableSpelling.isOfKubernetes(variable) else { return nil }
             let advice = SimilarName.closest(to: name, known).map { "did you mean \(prefix)\($0)?" }
             return "\(variable) is not a setting and has no effect; \(advice ?? list)"
         }

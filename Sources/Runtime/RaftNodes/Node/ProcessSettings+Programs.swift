@@ -1,4 +1,4 @@
-internal import RaftPlatform
+internal import RaftCommandLine
 internal import RaftProcess
 package import RaftStorage
 internal import RaftTransport
@@ -35,8 +35,11 @@ extension ProcessSettings {
         self.tls = tls
         self.options = options
         resolvePaths()
-        node.raisesClusterVersion = !Configuration.pinsVersion(
-            getenv("RAFT_HOLD_CLUSTER_VERSION").map { String(cString: $0) })
+        let hold = "RAFT_HOLD_CLUSTER_VERSION"
+        do { try VariableSpelling.check(VariableSpelling.namesInUse, against: [hold]) } catch {
+            throw RaftError(.invalidConfiguration, error.message)
+        }
+        node.raisesClusterVersion = !Configuration.pinsVersion(Console.environment(hold))
         configure(&node)
         guard node.id == id, node.cluster == cluster else {
             throw RaftError(

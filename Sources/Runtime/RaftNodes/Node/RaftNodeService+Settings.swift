@@ -18,9 +18,9 @@ extension RaftNodeService {
     ///   - machine: the replicated state, as it is before the first command.
     ///   - flags: have precedence over the variables.
     ///   - configure: changes the defaults, as `NodeProgram.configure(options:node:)` does.
-    ///   - logger: hears what the node has to say, and of variables that are misspelled.
-    /// - Throws: `RaftError.Code.invalidConfiguration` for a setting that is missing or wrong, or the errors of a start
-    ///   that `withRaftNode` lists.
+    ///   - logger: hears what the node has to say, and of variables that have no effect.
+    /// - Throws: `RaftError.Code.invalidConfiguration` for a setting that is missing, misspelled or wrong, or the errors of a
+    ///   start that `withRaftNode` lists.
     public convenience init(
         machine: sending Machine, flags: NodeFlags = NodeFlags(),
         configure: (_ options: inout NodeOptions<Machine>, _ node: inout Configuration) -> Void = { _, _ in },

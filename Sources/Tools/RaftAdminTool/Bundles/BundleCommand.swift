@@ -211,7 +211,7 @@ struct BundleInstall: AsyncParsableCommand {
 
     func run() async throws {
         guard geteuid() == 0 else { throw Failure(.refused, "only root can install a bundle; use sudo") }
-        let text = file == "-" ? String(decoding: try Console.readAll(), as: UTF8.self) : try PlainFile.text(file)
+        let text = file == "-" ? SavedText.repairedText(try Console.readAll()) : try PlainFile.text(file)
         let bundle = try BundleFile.decode(text, from: file == "-" ? "standard input" : file)
         if let program = bundle.program {
             guard access(program, X_OK) == 0 else {

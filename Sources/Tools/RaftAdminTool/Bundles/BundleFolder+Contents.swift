@@ -76,9 +76,6 @@ extension BundleFolder {
     /// The identities file and the authority files beside it, by name; empty if there is none.
     func rules(_ cluster: String) throws -> [String: String] {
         guard let text = try PlainFile.optionalText(file(BundleFile.identities)) else { return [:] }
-        guard !text.contains("\0") else {
-            throw Failure(.refused, "\(file(BundleFile.identities)) is not UTF-8, as a bundle needs; convert it")
-        }
         var files = [BundleFile.identities: text]
         for name in try authorityFiles(cluster) where !name.hasPrefix("/") && name != "ca.pem" {
             guard BundleFile.isOptional(name), name != "member.pem", !name.hasSuffix("-key.pem") else {
@@ -95,8 +92,8 @@ extension BundleFolder {
     /// The revocation lists in `crl.pem`, and those that were appended to the CA files.
     func lists() throws(Failure) -> String {
         var appended = ""
-        for name in BundleFile.trustFiles {
-            appended += BundleFile.parts(of: try PlainFile.optionalText(file(name)) ?? "").lists
+        for name in BundleFile.trustFiles where access(file(name), F_OK) == 0 {
+            appended += BundleFile.parts(of: try textWithWholeLists(name)).lists
         }
         return try appended + listFile()
     }
@@ -104,12 +101,19 @@ extension BundleFolder {
     private func listFile() throws(Failure) -> String {
         guard let text = try PlainFile.optionalText(file("crl.pem")) else { return "" }
         // A node reads a CA file of 1 MiB at most, and adds the lists of each bundle to it.
-        guard let begin = text.firstRange(of: "-----BEGIN X509 CRL-----"), text.utf8.count <= 256 << 10 else {
+        guard text.contains("-----BEGIN X509 CRL-----"), text.utf8.count <= 256 << 10 else {
             throw Failure(
                 .refused,
                 "\(file("crl.pem")) is not PEM, or above 256 KiB; move it away, and give it to nodes with --crl")
         }
-        return String(text[begin.lowerBound...])
+        return BundleFile.parts(of: try textWithWholeLists("crl.pem")).lists
+    }
+
+    /// A list that cannot be read would be missing in the bundles, or keep their nodes from starting.
+    private func textWithWholeLists(_ name: String) throws(Failure) -> String {
+        let bytes = try PlainFile.bytes(file(name))
+        if let damage = OfflineRevocations.damage(inPEM: bytes) { throw Failure(.refused, "\(file(name)) \(damage)") }
+        return PEMText(bytes).text
     }
 
     /// Refuses a pair with which its holder could not connect.

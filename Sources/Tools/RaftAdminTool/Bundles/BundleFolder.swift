@@ -202,10 +202,9 @@ struct BundleFolder {
     }
 
     private func read<Value: Decodable>(_ name: String) throws(Failure) -> Value {
-        let text = try PlainFile.text(file(name))
-        guard let value = try? JSONDecoder().decode(Value.self, from: Data(text.utf8)) else {
-            throw Failure(.refused, "\(file(name)) is not as `raft bundle create` wrote it; correct it")
+        let bytes = try PlainFile.bytes(file(name))
+        do { return try JSONFile.decode(Value.self, from: bytes) } catch {
+            throw Failure(.refused, "\(file(name)) is not as `raft bundle create` wrote it: \(error.reason)")
         }
-        return value
     }
 }

@@ -179,7 +179,10 @@ struct BundlePlan: Codable, Hashable {
         }
         let variables = variables(of: machine)
         for (name, value) in variables { try EnvironmentFile.check(name, value) }
-        _ = try ServePlan(kind, SettingValues { variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil) })
+        let values = SettingValues(names: Array(variables.keys)) {
+            variables[$0] ?? ($0 == "RAFT_DATA" ? Installation.data : nil)
+        }
+        _ = try ServePlan(kind, values)
     }
 
     func variables(of machine: Machine) -> [String: String] {

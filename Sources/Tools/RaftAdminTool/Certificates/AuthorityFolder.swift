@@ -178,7 +178,7 @@ struct AuthorityFolder {
         guard mkdir(folder, 0o755) == 0 || errno == EEXIST else { throw .system("create", folder) }
         var copy = ""
         var isInCertificate = false
-        for line in text.split(whereSeparator: \.isNewline) {
+        for line in PEMText(Array(text.utf8)).text.split(whereSeparator: \.isNewline) {
             if line.contains("-----BEGIN CERTIFICATE-----") { isInCertificate = true }
             if isInCertificate { copy += line + "\n" }
             if line.contains("-----END CERTIFICATE-----") { isInCertificate = false }

@@ -1,3 +1,5 @@
+internal import RaftPlatform
+
 // The steps of `raft cert revoke` that call the cluster. They connect to revoked members too: without the list, those would
 // go on serving revoked clients.
 
@@ -9,10 +11,20 @@ extension CertRevoke {
         async throws
         -> Result<[String], Failure>
     {
-        let context = try options.loadContext()
+        let context: ClusterContext
+        let own: [CertificateID]
+        do throws(Failure) {
+            context = try options.loadContext()
+            own = try context.tls(.admin).context.status.chain
+        } catch {
+            // The authority may be on a machine that reaches no cluster. The list is then carried there.
+            guard self.context == nil else { throw error }
+            let path = options.context ?? ""
+            return .failure(
+                Failure(.unavailable, access(path, F_OK) == 0 ? error.message : "no context file at \(path)"))
+        }
         let added = Set(serial + chosen.map(\.info.serial))
         let authority = folder.authority.keyHash
-        let own = try context.tls(.admin).context.status.chain
         guard !own.contains(where: { $0.authority == authority && added.contains($0.serial) }) else {
             throw Failure(
                 .refused,
@@ -76,12 +88,13 @@ extension CertRevoke {
     )
         async throws
     {
-        let repeatAdvice = "no member has confirmed the list; send it with `raft cert revoke --context FILE`"
+        let repeatAdvice =
+            "no member has confirmed the list, so revoked keys may still work; send it with `raft cert revoke --context FILE`"
         // A cluster that could not be checked gets nothing, even if it would answer now.
         let endpoints = try checked.mapError { Failure($0.code, "\($0.message); \(repeatAdvice)") }.get()
         // A member may not know an intermediate.
         let signer = try authority.certificatePEM()
-        let all = try PlainFile.text(crl)
+        let all = PEMText(try PlainFile.bytes(crl)).text
         let own = OfflineRevocations(lists: all, authorities: [signer]).neededLists
         let answers = try await options.withAdmin(admitsRevoked: true) { client, _ in
             await client.askEach(endpoints) { endpoint in

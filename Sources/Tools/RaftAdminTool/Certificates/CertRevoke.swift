@@ -4,22 +4,22 @@ struct CertRevoke: AsyncParsableCommand {
         abstract: "Revoke certificates in the whole cluster, or renew the revocation list.",
         discussion: """
             Adds the certificates to the authority's list, and prints each. It creates the list if there is none, and keeps \
-            the lists of other authorities in the file. With --context it sends the list to the members, which keep it, pass it \
-            on, and end the connections of the holders. In a folder of bundles, those get the list too. A revocation cannot be undone.
+            the lists of other authorities in the file. It sends the list to the members, which keep it, pass it on, and end \
+            the connections of the holders. In a folder of bundles, those get the list too. A revocation cannot be undone.
 
               raft cert revoke client-app.pem --context .
               raft cert revoke --name admin/ops --earlier --context .
 
-            With --context it asks the members first. If the list would shut out some that `raft member may-stop` would not let \
-            stop, it changes nothing. A member that does not answer gets the list from the others when it returns, unless it is revoked.
+            It asks the members first. If the list would shut out some that `raft member may-stop` would not let stop, it \
+            changes nothing. A member that does not answer gets the list from the others when it returns, unless it is revoked.
 
             Exit codes. Once the command has printed the list, the revocation is final, whatever the code:
-              0 the list is written; with --context, every member has it too
+              0 every member has the list; or it is the authority's first one, is empty, and there is no --context
               1 refused; or a member could not store the list, or a certificate of another authority stays valid
               2 wrong usage
               3 there is no certificate of that holder
-              4 some members did not answer; if none did, the list is only written, so run the command again
-              5 it is unknown whether a member has the list; run the command again
+              4 some members did not answer; if none did, or there is no context, the list is only written, so run the command again
+              5 it is unknown whether a member has the list, or whether a serial is of this authority
               6 not authorised
               7 the list is written, but the result could not be printed
             """)
@@ -40,12 +40,15 @@ struct CertRevoke: AsyncParsableCommand {
     var serial: [String] = []
     @Flag(help: "Revoke only the certificates that `raft cert rotate` has replaced, and not the current ones.")
     var earlier = false
-    @Option(help: ArgumentHelp("Send the list to the members of this context file or folder.", valueName: "file"))
+    @Option(
+        help: ArgumentHelp(
+            "The cluster's context file or folder. Default: $RAFT_CONTEXT, else as for `raft status`.",
+            valueName: "file"))
     var context: String?
     @Flag(help: "Revoke the certificates of members even if the cluster cannot do without them.") var force = false
     @Option(
         help: ArgumentHelp(
-            "With --context: the time for each step that calls the members. Default: 5s.", valueName: "time"),
+            "The time for each step that calls the members. Default: 5s.", valueName: "time"),
         transform: { try TimeArgument(parsing: $0) })
     var timeout = TimeArgument(.seconds(5))
     @Option(help: ArgumentHelp("The file with the revocation lists.", valueName: "file")) var crl = "crl.pem"
@@ -68,35 +71,56 @@ struct CertRevoke: AsyncParsableCommand {
         return (digits.count % 2 == 0 ? "" : "0") + digits
     }
 
-    func run() async throws {
+    func run() async throws { try await run(contextPath: ClusterContext.path(context)) }
+
+    func run(contextPath: String) async throws {
+        var options = try ClientOptions.parse(["--context=\(contextPath)"])
+        options.timeout = timeout
         // Two commands at once could each pass the check, and together shut out a majority.
-        try await AuthorityFolder.excludingOthers(fromKey: caKey) { try await revoke() }
+        try await AuthorityFolder.excludingOthers(fromKey: caKey) { [options] in try await revoke(options) }
     }
 
-    private func revoke() async throws {
-        var options = try context.map { try ClientOptions.parse(["--context=\($0)"]) }
-        options?.timeout = timeout
+    private func revoke(_ options: ClientOptions) async throws {
         let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca ?? "ca.pem", key: caKey) }
         warnOfIncompleteRecord(in: folder)
         let chosen = try BundleCommand.local { try choose(in: folder) }
         let uncertain = uncertainSerials(in: folder)
-        if let options {
-            let endpoints = try await checkCluster(options, folder, chosen)
-            try writeList(revoking: chosen, in: folder)
-            if case .failure = endpoints { warnOfUncheckedMembers(chosen) }
-            try await send(to: endpoints, options, of: folder.authority, uncertainSerials: uncertain)
-        } else {
-            try writeList(revoking: chosen, in: folder)
-            warnOfUncheckedMembers(chosen)
-            if !chosen.isEmpty || !serial.isEmpty {
-                Console.error("no member has the list yet; send it with `raft cert revoke --context FILE`")
-            }
+        // Nodes with --crl need such a list before they start, or before they trust the authority.
+        if context == nil, chosen.isEmpty, serial.isEmpty, try hasNoList(folder.authority) {
+            return try writeList(revoking: [], in: folder)
         }
+        let endpoints = try await checkCluster(options, folder, chosen)
+        try writeList(revoking: chosen, in: folder)
+        if case .failure = endpoints { warnOfUncheckedMembers(chosen) }
+        var unconfirmed: (any Error)?
+        do { try await send(to: endpoints, options, of: folder.authority, uncertainSerials: uncertain) } catch {
+            unconfirmed = error
+        }
+        // A member that is silent mends itself, but this does not.
         try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
+        if let unconfirmed { throw unconfirmed }
+        try checkHolders(chosen, areOf: options.loadContext().cluster)
         guard !uncertain.isEmpty else { return }
-        // Scripts of earlier releases revoke such serials correctly, so doubt alone must not fail the command.
-        Console.error(
-            "\(folder.path) has no certificate with the serial \(uncertain.joined(separator: ", ")). If its issuer in the audit log is not the issuer of this list, it stays valid; \(Self.otherAuthorityAdvice)"
+        throw Failure(
+            .unknown,
+            "\(folder.path) has no certificate with the serial \(uncertain.joined(separator: ", ")). If its issuer in the audit log is that of this list, it is revoked, and --ca ca.pem says so. Otherwise it stays valid; \(Self.otherAuthorityAdvice)"
+        )
+    }
+
+    private func hasNoList(_ authority: CertificateAuthority) throws -> Bool {
+        try BundleCommand.local {
+            let own = try OfflineRevocations(file: crl, authorities: [authority.certificatePEM()])
+            return own.neededLists.isEmpty && own.serials.count == 0
+        }
+    }
+
+    /// Several clusters may share an authority, and then each takes the list.
+    private func checkHolders(_ chosen: [AuthorityFolder.Issued], areOf cluster: String) throws(Failure) {
+        let holders = chosen.compactMap { try? Principal(uri: $0.holder) }
+        guard let other = holders.first(where: { $0.cluster != cluster }) else { return }
+        throw Failure(
+            .unavailable,
+            "only cluster \(cluster) has the list, so \(other) still works; send it to cluster \(other.cluster) with `raft cert revoke --context FILE`"
         )
     }
 

@@ -38,7 +38,7 @@ struct CertVerify: ParsableCommand {
             var check = CertificateCheck(
                 ca: ca, crl: crl, cluster: cluster, purpose: .client, roles: [], node: node?.id)
             check.identities = identities
-            check.keptLists = ClusterContext.revocations(beside: ca)
+            check.keptLists = try ClusterContext.revocations(beside: ca)
             let role = node != nil ? .peer : self.for?.role ?? check.role(of: file) ?? .client
             (check.purpose, check.otherRoles) = (Self.purpose(of: role), [role])
             findings = try check.findings(file, key: key)

@@ -13,7 +13,8 @@ package enum PlainFile {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
-        guard lseek(file, off_t(offset), SEEK_SET) >= 0 else { return nil }
+        // A pipe, such as `<(command)`, cannot seek.
+        guard offset == 0 || lseek(file, off_t(offset), SEEK_SET) >= 0 else { return nil }
         var bytes = Data()
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
         while true {
@@ -27,10 +28,12 @@ package enum PlainFile {
 
     static func absolute(_ path: String) -> String { URL(fileURLWithPath: path).standardizedFileURL.path }
 
-    package static func text(_ path: String) throws(Failure) -> String {
+    static func bytes(_ path: String) throws(Failure) -> [UInt8] {
         guard let bytes = contents(path, from: 0) else { throw .system("read", path) }
-        return String(decoding: bytes, as: UTF8.self)
+        return Array(bytes)
     }
+
+    package static func text(_ path: String) throws(Failure) -> String { SavedText.repairedText(try bytes(path)) }
 
     /// Nil if there is no such file.
     static func optionalText(_ path: String) throws(Failure) -> String? {

@@ -68,7 +68,7 @@ struct Installation {
         let notes = isKept ? [] : adopt(settings, into: &variables)
         let first = try start.map { try Self.variables(for: $0, bundle) }
         let process = try ServePlan(
-            bundle.kind, SettingValues { [variables] in first?[$0] ?? variables[$0] }
+            bundle.kind, SettingValues(names: variables.names) { [variables] in first?[$0] ?? variables[$0] }
         ).process
         let (node, data) = (process.node, process.directory)
         let hasData = try hasData(node, in: data, isHost: bundle.kind == .host)

@@ -88,8 +88,7 @@ struct EtcdOptions: ParsableArguments {
         guard let etcdUser else { return nil }
         var password = Console.environment("ETCDCTL_PASSWORD")
         if let path = etcdPasswordFile.map(ByteText.plain) {
-            guard let bytes = PlainFile.contents(path, from: 0) else { throw .system("read", path) }
-            password = String(decoding: bytes, as: UTF8.self)
+            password = try PlainFile.text(path)
             while let last = password?.last, last.isNewline { password?.removeLast() }
         }
         guard let password, !password.isEmpty else {

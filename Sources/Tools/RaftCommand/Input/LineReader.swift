@@ -1,12 +1,13 @@
 internal import RaftPlatform
 
-/// Reads standard input line by line, as UTF-8 or as the UTF-16 that PowerShell writes. Holds about one line in memory.
+/// Reads standard input line by line, as ``SavedText``. Holds about one line in memory.
 struct LineReader {
     private var bytes: [UInt8] = []
     /// The position in `bytes` where the next line begins.
     private var start = 0
     private var isAtEnd = false
-    private var text = TextDecoder()
+    /// Nil until the first bytes have arrived.
+    private var format: (mark: [UInt8], lineFeed: [UInt8])?
     private let file: Int32
     private let maximumBytes: Int
 
@@ -17,32 +18,50 @@ struct LineReader {
         self.maximumBytes = maximumBytes
     }
 
-    /// Returns the next line without its line end, or nil at the end of the input.
+    /// Returns the next line as UTF-8 without its line feed, or nil at the end of the input.
     mutating func next() throws(Failure) -> [UInt8]? {
+        let (mark, lineFeed) = try readFormat()
+        let width = lineFeed.count
         var searched = start
         while true {
-            if let end = bytes[searched...].firstIndex(of: 10) {
-                defer { start = end + 1 }
-                return Array(bytes[start..<end])
+            while searched + width <= bytes.count {
+                if bytes[searched] == lineFeed[0], bytes[searched + width - 1] == lineFeed[width - 1] {
+                    defer { start = searched + width }
+                    return SavedText.utf8(mark + bytes[start..<searched])
+                }
+                searched += width
             }
             if isAtEnd {
                 defer { start = bytes.count }
-                return start == bytes.count ? nil : Array(bytes[start...])
+                return start == bytes.count ? nil : SavedText.utf8(mark + bytes[start...])
             }
             bytes.removeSubrange(..<start)
+            searched -= start
             start = 0
-            searched = bytes.count
             guard bytes.count <= maximumBytes else {
                 throw Failure(
                     .refused,
                     "a line of standard input has more than \(maximumBytes) bytes, too many for a key and its value")
             }
-            var chunk = [UInt8](repeating: 0, count: 65_536)
-            let count = read(file, &chunk, chunk.count)
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else { throw .system("read", "standard input") }
-            if count == 0 { isAtEnd = true }
-            bytes += text.add(chunk[..<count], isLast: isAtEnd)
+            try readMore()
         }
+    }
+
+    private mutating func readFormat() throws(Failure) -> (mark: [UInt8], lineFeed: [UInt8]) {
+        if let format { return format }
+        while bytes.count < 2, !isAtEnd { try readMore() }
+        let found = SavedText.lineFormat(ofTextBeginningWith: bytes)
+        format = found
+        start = found.mark.count
+        return found
+    }
+
+    private mutating func readMore() throws(Failure) {
+        var chunk = [UInt8](repeating: 0, count: 65_536)
+        let count = read(file, &chunk, chunk.count)
+        if count < 0, errno == EINTR { return }
+        guard count >= 0 else { throw .system("read", "standard input") }
+        isAtEnd = count == 0
+        bytes += chunk[..<count]
     }
 }

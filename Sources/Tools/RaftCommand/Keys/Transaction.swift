@@ -42,7 +42,7 @@ struct Transaction: AsyncParsableCommand, TakesBytes {
         var lines: [[UInt8]] = []
         for clause in clauses {
             if clause == "-" {
-                lines += TransactionText.lines(try Console.readAll())
+                lines += TransactionText.lines(SavedText.utf8(try Console.readAll()))
             } else {
                 lines.append(ByteText.bytes(ofArgument: clause))
             }

@@ -47,18 +47,21 @@ enum RevocationWay: String, CaseIterable {
 
     private var intermediate: String { "--ca \(self).crt --ca-key \(self).key" }
 
+    /// Without a context, the list is only written.
+    private static func write(_ arguments: String) -> String { "$RAFT cert revoke \(arguments) || [ $? = 4 ]" }
+
     /// A script that writes the lists: into `crl.pem`, or into the files of member 1.
     var revoke: String {
         let files = Self.roles.map { stem(of: $0, isTwin: false) + ".pem" }
         let all = files.joined(separator: " ")
         let serials = files.map { "$(openssl x509 -noout -serial -in \($0) | cut -d= -f2)" }
         switch self {
-        case .byName: return "$RAFT cert revoke" + Self.roles.map { " --name \($0)/\(name(isTwin: false))" }.joined()
-        case .bySerial: return "$RAFT cert revoke" + serials.map { " --serial \($0)" }.joined()
-        case .withIntermediate: return "$RAFT cert revoke \(self).crt"
-        case .byIntermediate: return "$RAFT cert revoke \(all) \(intermediate)"
-        case .inCAFile: return "$RAFT cert revoke \(all) --crl appended && cat appended >>ca-of-1"
-        case .inListFile: return "$RAFT cert revoke \(all) --crl lists-of-1"
+        case .byName: return Self.write(Self.roles.map { "--name \($0)/\(name(isTwin: false))" }.joined(separator: " "))
+        case .bySerial: return Self.write(serials.map { "--serial \($0)" }.joined(separator: " "))
+        case .withIntermediate: return Self.write("\(self).crt")
+        case .byIntermediate: return Self.write("\(all) \(intermediate)")
+        case .inCAFile: return Self.write("\(all) --crl appended") + "\ncat appended >>ca-of-1"
+        case .inListFile: return Self.write("\(all) --crl lists-of-1")
         case .byDelta:
             return #"""
                 printf 'R\t491231000000Z\t200101000000Z\t%s\tunknown\t/CN=x\n' \#(serials.joined(separator: " ")) >index

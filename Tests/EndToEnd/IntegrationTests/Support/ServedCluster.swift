@@ -66,9 +66,15 @@ final class ServedCluster {
         return text
     }
 
+    /// Runs `cert revoke` on a machine without a context, where it only writes the list.
+    func writeList(_ arguments: String...) async throws {
+        try await shell("$RAFT cert revoke \(arguments.joined(separator: " ")) || [ $? = 4 ]")
+    }
+
     /// Runs a script in the directory. Each of its commands must succeed.
     @discardableResult func shell(_ script: String) async throws -> String {
-        let ending = try await RaftProgram.shell("set -e\n" + script, in: directory.path)
+        let ending = try await RaftProgram.shell(
+            "set -e\n" + script, environment: ["RAFT_CONTEXT": file("no-context")], in: directory.path)
         guard ending.code == 0 else { throw Unexpected("\(script): \(ending.code) \(ending.errors)") }
         return ending.text
     }

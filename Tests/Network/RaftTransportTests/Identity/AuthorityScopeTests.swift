@@ -52,6 +52,42 @@ struct AuthorityScopeTests {
         try await lab.expect(tls, Forge.leaf("URI:spiffe://a/b", by: lab.team), refused: "scope")
     }
 
+    @Test(
+        "An authority that was trusted for one client issues nothing else",
+        arguments: ["authority=other", "authority-file=other.pem"], ["", "authority-file=root.pem issues=peer,admin"])
+    func oneClient(authority: String, scope: String) async throws {
+        let other = try Forge.root("other")
+        try lab.write("other.pem", other)
+        try lab.write("root.pem", lab.root)
+        try lab.write("ca.pem", lab.root, other)
+        let rules = ["cn=shop \(authority) role=client name=shop", "cn=ops authority=root role=admin name=ops", scope]
+        let tls = try start(rules.joined(separator: "\n"))
+        try await lab.expect(tls, named("shop", by: other), is: "client/shop")
+        try await lab.expect(tls, lab.leaf("admin/a", by: lab.platform), is: "admin/a")
+        for issuer in [other, try Forge.intermediate("below", by: other)] {
+            for identity in ["admin/a", "peer/2", "client/billing"] {
+                try await lab.expect(tls, lab.leaf(identity, by: issuer), refused: "only what rules such as line 1")
+            }
+        }
+        #expect(tls.status.warnings == [])
+    }
+
+    @Test("An intermediate that a rule names inherits nothing from its root, but can have a scope")
+    func namedIntermediate() async throws {
+        let rule = "cn=shop authority-file=team.pem role=client name=shop"
+        let (root, admin) = ("authority-file=ca.pem issues=peer,admin", try lab.leaf("admin/a", by: lab.team))
+        try await lab.expect(start(rule, root), admin, refused: "has no scope")
+        try await lab.expect(start(rule, root, "authority-file=team.pem issues=admin"), admin, is: "admin/a")
+    }
+
+    @Test("A client of another authority accepts the nodes, although a rule names theirs")
+    func clientOfOther() async throws {
+        try lab.install(lab.leaf("client/shop", by: lab.team))
+        let tls = try start("cn=a authority-file=platform.pem role=client name=a")
+        let chain = try TrustLab.chain(lab.leaf("peer/1", by: lab.platform))
+        #expect(try tls.current.identities.identify(chain[0]) { Array(chain.dropFirst()) }.principal.node == 1)
+    }
+
     @Test("A narrower scope ends open connections")
     func narrowed() throws {
         let tls = try start()
@@ -78,7 +114,7 @@ struct AuthorityScopeTests {
     @Test("Several authorities without scopes keep working, with a warning")
     func unscoped() async throws {
         #expect(try start().status.warnings == [])
-        #expect(try start("cn=a authority-file=team.pem role=client name=a").status.warnings.count == 1)
+        #expect(try start("cn=a authority-file=platform.pem role=client name=a").status.warnings.count == 1)
         try lab.write("ca.pem", lab.platform, lab.root)
         let tls = try start()
         #expect(tls.status.problem(now: TLSContext.now)?.contains("have no scope (CN=platform; CN=root)") == true)
@@ -143,7 +179,8 @@ struct AuthorityScopeTests {
         let tls = try start(
             "cn=* authority-file=team.pem role=client name=*", "cn=api authority=root role=client name=apiserver",
             "spiffe=spiffe://a/ns/* role=client name=ns-*", "dns=*.web authority=root role=client-read name=*",
-            "cn=* authority-file=platform.pem role=admin name=star")
+            "cn=* authority-file=platform.pem role=admin name=star", "authority-file=ca.pem issues=peer,admin",
+            "authority-file=team.pem issues=client,client-read")
         try await lab.expect(tls, named("shop", by: lab.team), is: "client/shop")
         try await lab.expect(tls, named("api", by: lab.team), is: "client/apiserver")
         try await lab.expect(tls, Forge.leaf("URI:spiffe://a/ns/shop/sa/x", by: lab.team), is: "client/ns-shop")

@@ -115,7 +115,7 @@ struct IdentityRuleTests {
         let saved = try #require(
             ("\u{FEFF}" + Self.rules.replacing("\n", with: "\r\n").replacing("  ", with: "\t")).data(using: encoding))
         #expect(
-            try IdentityRules(Array(saved), of: file) == IdentityRules(Array(Self.rules.utf8), of: file))
+            try IdentityRules(SavedText.repairedText(Array(saved)), of: file) == IdentityRules(Self.rules, of: file))
     }
 
     @Test("A check names the rule that applies")

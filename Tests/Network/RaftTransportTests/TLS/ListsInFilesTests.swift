@@ -85,14 +85,9 @@ struct ListsInFilesTests {
 
     @Test("A node starts with a list that cannot count, and warns until it is gone")
     func warnings() throws {
-        let base64: String = list.split(separator: "\n").dropFirst().dropLast().joined()
-        let der = try #require(Data(base64Encoded: base64))
         let cases: [(appended: Data, warning: String)] = [
             (Data(try Forge.list(of: lab.root, holding: [lab.team]).utf8), "on hold"),
-            (der, "has binary data"),
-            (Data("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n".utf8), "1 of 1 revocation lists"),
             (Data(try Forge.list(of: Forge.root()).utf8), "has not signed it"),
-            (Data(try Forge.list(of: lab.root).replacing("X509 CRL", with: "CRL").utf8), "cannot be read"),
         ]
         for (appended, warning) in cases {
             try (Data(lab.root.certificatePEM.utf8) + appended).write(to: URL(fileURLWithPath: lab.files.ca))
@@ -104,5 +99,57 @@ struct ListsInFilesTests {
             _ = try tls.reload()
             #expect(tls.status.skippedListCount == 0)
         }
+    }
+
+    private func save(_ data: Data, as name: String) throws {
+        try data.write(to: URL(fileURLWithPath: lab.directory.file(name)))
+    }
+
+    private func utf16(_ text: String) throws -> Data {
+        try #require(("\u{FEFF}" + text).data(using: .utf16LittleEndian))
+    }
+
+    @Test("Files count however they were saved, pasted or joined")
+    func savedByHand() async throws {
+        let root = lab.root.certificatePEM
+        let indented = (root + list).split(separator: "\n").map { "  \($0) \n\n" }.joined()
+        let forms = try [
+            Data(indented.utf8), Data((root.dropLast() + list).utf8), Data("\u{FEFF}\(root)\u{FEFF}\(list)".utf8),
+            Data((root + list).replacing("\n", with: "\r").utf8), Data([35, 0xFC, 10] + (root + list).utf8),
+            utf16((root + list).replacing("\n", with: "\r\n")), utf16(root) + utf16(list),
+        ]
+        for name in ["own.pem", "own.key"] {
+            try save(utf16(String(contentsOfFile: lab.directory.file(name), encoding: .utf8)), as: name)
+        }
+        for form in forms {
+            try save(form, as: "ca.pem")
+            try await lab.expect(lab.start(), leaver, refused: "revoked")
+        }
+    }
+
+    @Test(
+        "A list that cannot be read stops a start, and a running node keeps what it had", arguments: ["ca.pem", "crl"])
+    func unreadable(name: String) async throws {
+        if name == "crl" { try lab.writeLists() }
+        let good = try String(contentsOfFile: lab.directory.file(name), encoding: .utf8)
+        let tls = try lab.start()
+        let base64: String = list.split(separator: "\n").dropFirst().dropLast().joined()
+        let der = try #require(Data(base64Encoded: base64))
+        let damaged = [
+            "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n", list.replacing("X509 CRL", with: "CRL"),
+            String(list.dropFirst(3)), String(list.prefix(100)), "# Ann has left" + list,
+        ]
+        var forms = damaged.map { Data((good + $0).utf8) }
+        forms += try [Data(good.utf8) + der, Data(good.utf8) + utf16(list), utf16(good) + Data(list.utf8)]
+        forms.append(try utf16(good) + Data((list + "\n").utf8))
+        for form in forms {
+            try save(form, as: name)
+            let error = #expect(throws: RaftError.self) { try lab.start() }
+            #expect(error?.message.contains(lab.directory.file(name)) == true)
+            #expect(throws: RaftError.self) { try tls.reload() }
+            try await lab.expect(tls, twin, is: "client/app")
+        }
+        try lab.write(name, good)
+        _ = try tls.reload()
     }
 }

@@ -116,10 +116,10 @@ struct TLSReloadTests {
     }
 
     @Test(
-        "A new authority waits for the first scopes",
+        "A new authority waits for the first scopes, or for its rule",
         arguments: [
             "authority-file=new.pem issues=clients", "authority-file=absent.pem issues=client",
-            "authority-file=new.pem issues=client",
+            "authority-file=new.pem issues=client", "cn=a authority=new role=clients name=a",
         ])
     func waitsForScopes(rules: String) throws {
         try lab.write("rules", "")
@@ -143,6 +143,15 @@ struct TLSReloadTests {
         try lab.write("rules", "# No scopes.")
         _ = try tls.reload()
         #expect(tls.current.contents.rules.scopes.isEmpty)
+    }
+
+    @Test("An empty identities file does not free an authority from its rules")
+    func emptiedRules() async throws {
+        try lab.write("rules", "cn=a authority-file=team.pem role=client name=a")
+        let tls = try lab.start()
+        try lab.write("rules", "")
+        #expect(tls.load().failure?.message.contains("is empty") == true)
+        try await lab.expect(tls, lab.leaf("admin/a", by: lab.team), refused: "has no scope")
     }
 
     @Test("A certificate that is not valid yet is read again as soon as it is")

@@ -27,14 +27,20 @@ final class JSONNode {
 
     /// - Throws: ``JSONFault`` unless the text is exactly one value, and ``CBOR/TooDeep``.
     static func parse(_ text: String, maximumDepth: Int) throws -> JSONNode {
-        var bytes = Array(text.utf8)[...]
-        // Tools on Windows begin a text with a byte order mark, which a parser may ignore (RFC 8259 §8.1).
-        let mark = "\u{FEFF}".utf8
-        if bytes.starts(with: mark) { bytes.removeFirst(mark.count) }
+        let bytes = Array(text.utf8)[...]
         var parser = Parser(scanner: JSONScanner(bytes, isStrict: true), maximumDepth: maximumDepth)
         let node = try parser.value()
         guard parser.scanner.peek() == nil else { throw parser.expected("the end") }
         return node
+    }
+}
+
+extension CodedValue {
+    /// The number of the line in which a text stops being JSON; nil if it is JSON.
+    package static func lineOfFault(inJSON text: String) -> Int? {
+        var parser = Parser(scanner: JSONScanner(Array(text.utf8)[...], isStrict: true), maximumDepth: 32)
+        if (try? parser.value()) != nil, parser.scanner.peek() == nil { return nil }
+        return 1 + text.utf8.prefix(parser.scanner.offset).count { $0 == 10 }
     }
 }
 

@@ -17,7 +17,7 @@ internal import RaftKeyValueModel
 enum CommandTargets {
     static let all: [Target] = [
         Target(name: "setup", readers: [identities, bundle, plan, environment]),
-        Target(name: "import", readers: [line, encoding, range, watch, permission, message, endpoint]),
+        Target(name: "import", readers: [line, range, watch, permission, message, endpoint]),
     ]
 
     // MARK: Setting up
@@ -25,8 +25,8 @@ enum CommandTargets {
     private static let identities = Reader(
         [Array(exampleRules.utf8), [0xFF, 0xFE] + exampleRules.utf8.flatMap { [$0, 0] }]
     ) { input in
-        _ = IdentityRules.mentionsScopes(input)
-        for rule in try IdentityRules(input, of: IdentityFile("/etc/identities", cluster: "prod")).rules {
+        let text = SavedText.repairedText(input)
+        for rule in try IdentityRules(text, of: IdentityFile("/etc/identities", cluster: "prod")).rules {
             let name = rule.pattern.replacing("*", with: "a")
             guard rule.matches(name), let principal = try? rule.principal(for: name) else { continue }
             require(principal.cluster == "prod", "\(rule) makes \(name) \(principal)")
@@ -90,13 +90,6 @@ enum CommandTargets {
                 key: line.key, value: line.value, revision: 1, created: 1, version: 1, lease: line.lease)
             return Array(KeyLines.text(entry).utf8)
         })
-
-    /// Standard input must be the same wherever it is cut.
-    private static let encoding = Reader([[0xEF, 0xBB, 0xBF, 97], [0xFF, 0xFE, 97, 0, 0x3D, 0xD8, 0, 0xDE]]) { input in
-        var (whole, cut) = (TextDecoder(), TextDecoder())
-        let text = input.flatMap { cut.add([$0], isLast: false) } + cut.add([], isLast: true)
-        require(text == whole.add(input[...], isLast: true), "\(input) is another text in pieces")
-    }
 
     private static let range = Reader([[10, 4, 8, 1, 24, 9, 18, 8, 10, 1, 97, 24, 9, 42, 1, 98, 24, 1, 32, 2]]) {
         require(try EtcdRangeResponse(decoding: $0).entries.count <= $0.count / 2, "more entries than fields")

@@ -1,1 +1,0 @@
-../../../../../Sources/Tools/RaftCommand/Input/TextDecoder.swift
