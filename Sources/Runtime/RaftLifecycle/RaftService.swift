@@ -24,7 +24,14 @@ public struct RaftService<Machine: StateMachine>: Service {
     /// - Throws: The error that kept the node from starting, or that made it stop.
     public func run() async throws {
         try await withGracefulShutdownHandler {
-            try await node.run()
+            do throws(RaftError) {
+                try await node.run()
+            } catch {
+                guard error.code == .stopped, Task.isShuttingDownGracefully else { throw error }
+                // The shutdown has interrupted the start, or has come before it.
+                await node.stop()
+                if let reason = node.status.stopReason { throw reason }
+            }
         } onGracefulShutdown: {
             node.beginGracefulShutdown()
         }

@@ -49,6 +49,30 @@ struct RaftServiceTests {
         #expect(node.status.role == .stopped && node.status.stopReason == nil)
     }
 
+    /// Asks for a shutdown, and runs the node only once that has begun.
+    private struct Late: Service {
+        let service: RaftService<Counter>
+        let shutDown: AsyncStream<Void>.Continuation
+
+        func run() async throws {
+            shutDown.finish()
+            try await gracefulShutdown()
+            try await service.run()
+        }
+    }
+
+    @Test("A shutdown that overtakes the start is no error")
+    func earlyShutdown() async throws {
+        let node = try node()
+        let (request, shutDown) = AsyncStream.makeStream(of: Void.self)
+        let group = ServiceGroup(services: [Late(service: RaftService(node), shutDown: shutDown)], logger: logger)
+        let running = Task { try await group.run() }
+        for await _ in request {}
+        await group.triggerGracefulShutdown()
+        try await running.value
+        #expect(node.status.role == .stopped && node.status.stopReason == nil)
+    }
+
     @Test("A node that cannot start ends the group with its error")
     func broken() async throws {
         let node = try node(bootstrap: 9)
