@@ -30,18 +30,18 @@ jobs:
       # A step that lacks a program or a privilege fails.
       RAFT_NO_SKIPS: 1
     steps:
-      - run: apt-get update && apt-get install -y curl git libzstd1 perl procps python3 python3-pip xz-utils
+      - run: apt-get update && apt-get install -y curl git iproute2 libzstd1 perl procps python3 python3-pip xz-utils
       - name: Install micromamba, which fetches Kubernetes
         if: inputs.long
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The upgrade builds the last release.
           fetch-depth: 0
       - run: git config --global --add safe.directory '*'
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         if: inputs.long
         with:
           path: ~/.cache/swift-raft

@@ -22,8 +22,8 @@ jobs:
     env:
       RAFT_NO_SKIPS: 1
     steps:
-      - run: apt-get update && apt-get install -y curl git libzstd1 perl procps python3 xz-utils
-      - uses: actions/checkout@v4
+      - run: apt-get update && apt-get install -y curl git iproute2 libzstd1 perl procps python3 xz-utils
+      - uses: actions/checkout@v6
       - run: git config --global --add safe.directory '*'
       - run: .ci/run cluster tests
       # Emulation shows neither the processor's memory order nor the optimized build.
@@ -34,7 +34,7 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - name: Select the newest Xcode 26, which has Swift 6.2.3 or later
         run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_26*.app | sort -V | tail -n 1)"
       - run: brew install pkgconf openssl@3 protobuf-c lmdb sqlite
@@ -52,6 +52,6 @@ jobs:
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: docker build -t swift-raft -f Deploy/Docker/Dockerfile .
       - run: docker run --rm -i --entrypoint bash swift-raft -s /usr/bin/raft <.ci/checks/dev-cluster

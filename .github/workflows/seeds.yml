@@ -15,7 +15,7 @@ jobs:
     container: swift:6.3-bookworm
     steps:
       - run: apt-get update && apt-get install -y git libssl-dev liblmdb-dev libprotobuf-c-dev pkg-config
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: swift build -c release --static-swift-stdlib --product raft-simulate
       - run: .ci/campaigns/fresh-seeds 60
 
@@ -25,5 +25,5 @@ jobs:
     container: swift:6.3-bookworm
     steps:
       - run: apt-get update && apt-get install -y git libssl-dev liblmdb-dev libprotobuf-c-dev pkg-config openssl python3
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: .ci/campaigns/restarts 60

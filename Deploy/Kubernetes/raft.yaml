@@ -96,7 +96,8 @@ spec:
               app.kubernetes.io/name: raft
       containers:
         - name: raft
-          image: swift-raft:latest
+          # Each release has its own tag. With `latest`, any restart of a container could upgrade it.
+          image: swift-raft:VERSION
           # For the image's entry point: `raft`, or your own program.
           args:
             - serve

@@ -34,7 +34,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: shell
-      image: swift-raft:latest
+      image: swift-raft:VERSION
       command:
         - sleep
         - infinity
