@@ -5,8 +5,9 @@ from cluster import Failed
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 SSH = """ssh() {
+    local command=${*:2} # The machines reach no mirror, and their lists of packages are fresh.
     nsenter -a -t "$(cat "${1#root@}.pid")" env -i -C /root HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin $CLOCK \\
-        bash -eo pipefail -c "${*:2}"
+        bash -eo pipefail -c "${command/apt-get update && /}"
 }
 [ -z "$OWN_CLOCK" ] || export $OWN_CLOCK
 """

@@ -139,7 +139,6 @@ class Operator:
     def begin(self, n, start):
         """Sets up a new machine with its bundle."""
         site = self.sites[n] = Machine(n)
-        site.sh("cat > /etc/systemd/system/raft.service.d/backups.conf", input=f"[Service]\nReadWritePaths={BACKUPS}\n")
         if self.is_for_actors: commands = manual("actors/operate-hosts", ACTORS, 2)
         else: commands = "\n".join(line for line in manual("server/run", DEPLOY, None).splitlines() if "root@10.0.0.1" in line)
         sh(machines.changed(commands, {"10.0.0.1": site.address, "a.bundle": f"{NAMES[n]}.bundle", "--bootstrap": start}))

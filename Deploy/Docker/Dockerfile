@@ -13,7 +13,8 @@ WORKDIR /swift-raft
 COPY . .
 RUN --mount=type=cache,target=/swift-raft/.build,sharing=locked \
     swift build -c release --static-swift-stdlib --product raft \
-    && strip -o /raft .build/release/raft \
+    && strip --strip-debug -o /raft .build/release/raft \
+    && cp "$(.ci/packaging/backtracer)" /swift-backtrace \
     && .ci/packaging/notices .build >/third-party-licences.txt
 
 FROM docker.io/library/debian:12-slim
@@ -22,7 +23,10 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* \
     && install -d -o 1000 -g 2000 -m 750 /var/lib/raft
 COPY --from=build /raft /usr/bin/raft
+COPY --from=build /swift-backtrace /usr/libexec/swift/
 COPY --from=build /swift-raft/LICENSE /third-party-licences.txt /usr/share/doc/swift-raft/
 USER 1000:2000
 WORKDIR /var/lib/raft
-ENTRYPOINT ["raft"]
+ENV LIBDISPATCH_LOG=NO
+# Swift finds its backtracer from the path by which the program is called.
+ENTRYPOINT ["/usr/bin/raft"]

@@ -188,6 +188,26 @@ struct SettingTableTests {
         }
     }
 
+    @Test(
+        "A variable loses only the quotes around its whole value",
+        arguments: [
+            #""/bin/cp" {file} "off site/{name}""#, #"'/bin/cp' {file} 'off site/{name}'"#,
+            #""/bin/cp {file} 'off site/{name}'""#,
+        ])
+    func quotedCommand(upload: String) throws {
+        let flags = ["--backup", "b", "--backup-encrypt", "age", "--backup-fetch", "cat {name}"]
+        let backup = try configuration(Self.complete + flags, environment: ["RAFT_BACKUP_UPLOAD": upload]).backup
+        #expect(backup?.upload == ["/bin/cp", "{file}", "off site/{name}"])
+    }
+
+    @Test("Under the unit, a data directory that the next stop would delete is refused")
+    func temporaryData() throws {
+        let flags = Self.complete.map { $0 == "d" ? "/var/tmp/raft" : $0 }
+        #expect(try configuration(flags).directory == "/var/tmp/raft")
+        let refusal = failure(flags, environment: ["RUNTIME_DIRECTORY": "/run/raft"])
+        #expect(refusal?.code == .usage && refusal?.message.contains("systemd deletes") == true)
+    }
+
     @Test("The largest accepted snapshot has 1 TiB unless configured otherwise")
     func snapshots() throws {
         #expect(try configuration(Self.complete).node.maximumSnapshotBytes == 1 << 40)

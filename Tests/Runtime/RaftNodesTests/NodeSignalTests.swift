@@ -1,4 +1,5 @@
 import ArgumentParser
+import Logging
 import RaftCommandLine
 import RaftPlatform
 import TestSupport
@@ -37,6 +38,20 @@ private struct Early: NodeProgram, Codable {
     }
 }
 
+private struct Quoting: NodeProgram, Codable {
+    struct Nothing: ReplicatedCommand, Codable {}
+
+    static let logger = Logger(label: "shop")
+
+    mutating func apply(_ command: Nothing, at id: LogID) {}
+
+    static func configure(options: inout NodeOptions<Quoting>, node: inout Configuration) {
+        logger.notice("configured")
+    }
+
+    static func run(on node: RaftNode<Quoting>) async throws { throw Failure(.refused, "no tea\nforged") }
+}
+
 /// Each test has a process of its own, because it signals that process.
 @Suite("Signals to a program's node", .processes, .timeLimit(.minutes(10)))
 struct NodeSignalTests {
@@ -44,6 +59,20 @@ struct NodeSignalTests {
         let address = "127.0.0.1:\(try Ports.free(1)[0])"
         let layout = try DevLayout.make(directory.file("cluster"), addresses: [address])
         return layout.serveArguments(1, data: layout.data(1)) + ["--bootstrap", "--members", "1=\(address)"]
+    }
+
+    @Test("The log has its format from `configure` on, and the last error is one line", arguments: ["text", "json"])
+    func log(format: String) async throws {
+        let directory = try TemporaryDirectory()
+        let arguments = try soleNode(in: directory) + ["--log-format", format]
+        let result = await #expect(processExitsWith: .exitCode(1), observing: [\.standardErrorContent]) {
+            [arguments = arguments as [String]] in await Quoting.main(arguments)
+        }
+        let lines = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self).split(separator: "\n")
+        let first = try #require(lines.first { $0.contains("configured") })
+        #expect(format == "json" ? first.hasPrefix("{") : first.hasSuffix("Z notice configured"))
+        #expect(lines.contains { $0.contains("no tea") && $0.contains("forged") }, "\(lines)")
+        withExtendedLifetime(directory) {}
     }
 
     @Test("Work that ignores its cancellation is named in the log")

@@ -1,5 +1,6 @@
 import Foundation
 import RaftCommandLine
+import RaftPlatform
 import TestSupport
 import Testing
 
@@ -70,6 +71,36 @@ struct VotesProgramTests {
             let ending = try await serve(1, of: layout, flags).ending()
             #expect(ending.code == 2 && ending.errors.contains(flags[0]), "\(ending.errors)")
         }
+    }
+
+    @Test("A member that waits to rejoin reports its start to systemd, although no other member runs")
+    func waitingToRejoin() async throws {
+        let layout = try makeLayout()
+        let first = try serve(1, of: layout, ["--bootstrap"])
+        try await eventually("it has started") { first.errors.contains("listens on") }
+        first.signal(SIGTERM)
+        _ = try await first.ending()
+        try FileManager.default.removeItem(atPath: layout.data(1) + "/vote")
+
+        let manager = socket(AF_UNIX, RAFT_SOCK_DGRAM, 0)
+        defer { close(manager) }
+        let path = directory.file("notify")
+        var address = sockaddr_un()
+        address.sun_family = sa_family_t(AF_UNIX)
+        withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path.utf8) }
+        let result = withUnsafePointer(to: &address) { pointer in
+            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
+                bind(manager, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
+            }
+        }
+        try #require(result == 0)
+        let waiting = try start(layout.serveArguments(1, data: layout.data(1)) + ["--rejoin"], ["NOTIFY_SOCKET": path])
+        defer { waiting.signal(SIGKILL) }
+        try await eventually("it reports") {
+            var message = [UInt8](repeating: 0, count: 7)
+            return recv(manager, &message, 7, Int32(MSG_DONTWAIT)) == 7 && message == Array("READY=1".utf8)
+        }
+        #expect(waiting.errors.contains("until a leader takes it back"))
     }
 
     @Test("`dev` runs three nodes without a step for certificates, and stops them")

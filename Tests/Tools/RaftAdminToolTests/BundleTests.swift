@@ -17,7 +17,7 @@ struct BundleTests {
         directory = try TemporaryDirectory(isInMemory: true)
         folder = BundleFolder(path: directory.file("prod"))
         system = Installation(root: directory.path, service: FileOwner(user: geteuid(), group: getegid()))
-        for name in ["etc/raft", "run", "var/lib/raft"] {
+        for name in ["etc/raft", "run", "srv", "var/lib/raft"] {
             try FileManager.default.createDirectory(atPath: directory.file(name), withIntermediateDirectories: true)
         }
         let plan = try BundlePlan(
@@ -123,6 +123,63 @@ struct BundleTests {
             }
             #expect(message.contains(part), "\(message)")
         }
+    }
+
+    @Test(
+        "A bundle refuses a path that its unit hides, empties or makes read-only",
+        arguments: [
+            ("RAFT_DATA=/var/tmp/raft", "every restart"), ("RAFT_DATA=/srv/..//tmp/raft", "every restart"),
+            ("RAFT_DATA=/var/run/raft/data", "every restart"), ("RAFT_DATA=/dev/shm/raft", "a reboot"),
+            ("RAFT_DATA=data", "absolute"), ("RAFT_BACKUP=/home/raft", "cannot see /home"),
+            ("RAFT_AUDIT=/etc/raft/audit", "read-only"), ("RAFT_HEALTH=/run/shop/health", "/run/raft"),
+            ("RAFT_CRL=/root/crl.pem", "cannot see /root"), ("RAFT_BACKUP_ENCRYPT=/root/bin/age -e", "cannot see"),
+        ])
+    func sandbox(setting: String, part: String) {
+        for (host, node) in [(nil, nil), ("/opt/Shop", nil), (nil, "/opt/Votes")] as [(String?, String?)] {
+            let message = refusal {
+                _ = try BundlePlan(
+                    cluster: "c", machines: ["a=a"], settings: [setting], program: host, nodeProgram: node)
+            }
+            #expect(message.contains(part), "\(message)")
+        }
+    }
+
+    @Test("An installation follows links, asks for a folder on another disk, and creates those in /var/lib/raft")
+    func folders() throws {
+        let files = FileManager.default
+        let settings = ["RAFT_DATA=/srv/link/data", "RAFT_BACKUP=/usr/local/b", "RAFT_AUDIT=/var/lib/raft/a/b/audit"]
+        _ = try folder.update(settings: settings, renewingFor: nil)
+        try files.createDirectory(atPath: directory.file("var/tmp"), withIntermediateDirectories: true)
+        try files.createSymbolicLink(atPath: directory.file("srv/link"), withDestinationPath: "../var/tmp")
+        #expect(refusal { try install("a", .bootstrap) }.contains("every restart"))
+        try files.removeItem(atPath: directory.file("srv/link"))
+        #expect(refusal { try install("a", .bootstrap) }.contains("install -d -o raft -g raft /usr/local/b`"))
+        #expect(!files.fileExists(atPath: system.firstStart))
+
+        try files.createDirectory(atPath: directory.file("usr/local/b"), withIntermediateDirectories: true)
+        var stranger = system
+        stranger.service = FileOwner(user: geteuid() + 1, group: getegid())
+        chmod(directory.file("srv"), 0o755)
+        let message = refusal { _ = try stranger.install(bundle("a"), start: .bootstrap, replacing: false) }
+        #expect(message.contains("install -d -o raft -g raft /srv/link`"), "\(message)")
+        try install("a", .bootstrap)
+        #expect(files.fileExists(atPath: directory.file("var/lib/raft/a/b")))
+
+        // A disk that is away must not hold up new certificates.
+        try files.removeItem(atPath: directory.file("usr/local/b"))
+        try install("a", replacing: true)
+    }
+
+    @Test("The unit lets its user write on any disk, and a new unit asks for a restart")
+    func newUnit() throws {
+        let votes = BundleFolder(path: directory.file("votes"))
+        try votes.create(BundlePlan(cluster: "votes", machines: ["a=a:1"], nodeProgram: "/opt/Votes"), days: 1)
+        var bundle = try BundleFile.decode(text("votes/a.bundle"), from: "a")
+        _ = try system.install(bundle, start: nil, replacing: false)
+        #expect(try text("etc/systemd/system/raft.service").contains("ProtectSystem=full\n"))
+        #expect(try system.install(bundle, start: nil, replacing: true)?.hasNewSettings == false)
+        bundle.program = "/opt/Votes-2"
+        #expect(try system.install(bundle, start: nil, replacing: true)?.hasNewSettings == true)
     }
 
     @Test("A second installation keeps corrections, and another node's bundle needs --replace")

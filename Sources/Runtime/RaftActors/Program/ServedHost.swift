@@ -6,12 +6,12 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
     static var kind: NodeStart.Starter { .host }
 
     static func run(_ values: SettingValues) async throws {
+        let logger = LogSettings.start(values, bootstrap: Program.bootstrapLogging)
         let plan = try HostPlan(values, defaults: Program.configure, version: Program.version)
         let devFile = Console.environment(DevRecorder.variable)
         var settings = plan.serve.process
         settings.node.environment.rehearsesRecentEntries = devFile == nil
-        let process = ProgramProcess(plan.serve, bootstrapLogging: Program.bootstrapLogging)
-        let logger = process.logger
+        let process = ProgramProcess(plan.serve, logger: logger)
         // A version of another type cannot be told from none, because Swift silently uses the default for both.
         if Program.version == 0, devFile == nil {
             logger.warning(

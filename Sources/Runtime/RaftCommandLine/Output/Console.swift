@@ -104,11 +104,22 @@ package enum Console {
     /// Prints a message to standard error. An empty message prints nothing.
     package static func error(_ message: String, prefix: String = "raft: ", ending: String = "\n") {
         guard !message.isEmpty else { return }
+        guard let log = LogSettings.current else {
+            // A failed write to standard error cannot be reported anywhere.
+            _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))
+            return
+        }
         // The reason for which a server ends is the line that a collector of its log needs most.
-        guard LogSettings.current.format == .text else { return Logger(label: "raft").critical("\(message)") }
+        guard log.format == .text else { return Logger(label: "raft").critical("\(message)") }
         LogOutput.standardError.flush()
-        // A failed write to standard error cannot be reported anywhere.
-        _ = write(2, printable("\(prefix)\(message)\(ending)", color: false))
+        _ = write(2, lastLogLine(prefix + message, inJournal: Journal.isStandardError))
+    }
+
+    /// The error that ends `serve` as one line, because it may quote a client.
+    static func lastLogLine(_ message: String, inJournal: Bool) -> [UInt8] {
+        let joined = message.split(whereSeparator: \.isNewline).joined(separator: "; ")
+        let line = Array(ByteText.shown(Array(joined.utf8), keepingBackslash: true).utf8)
+        return (inJournal ? Journal.entry(line, at: .critical) : line) + [UInt8(ascii: "\n")]
     }
 
     /// Reads all of standard input, up to a limit far above the size of any value.
@@ -150,11 +161,12 @@ package enum Console {
     /// The value of an environment variable without surrounding white space and quotes; nil if nothing is left.
     ///
     /// Environment files are written by hand, on Windows, or for a shell, so values may come with spaces, `\r` or
-    /// quotes.
+    /// quotes. Only quotes around the whole value go: a command may begin and end with two different quoted words.
     package static func setting(_ value: String?) -> String? {
         guard var text = value?[...].trimmed else { return nil }
         if text.count > 1, let quote = text.first, quote == text.last, quote == "\"" || quote == "'" {
-            text = text.dropFirst().dropLast()
+            let inner = text.dropFirst().dropLast()
+            if !inner.replacing("\\\(quote)", with: "").contains(quote) { text = inner }
         }
         return text.isEmpty ? nil : String(text)
     }

@@ -63,11 +63,11 @@ package struct ProgramProcess: Sendable {
 
     private var noun: String { settings.kind == .host ? "host" : "node" }
 
-    /// Begins to catch signals, and to log.
-    package init(_ plan: ServePlan, bootstrapLogging: () -> Void) {
+    /// Begins to catch signals.
+    package init(_ plan: ServePlan, logger: Logger) {
         settings = plan.process
         signals = Signals([.terminate, .interrupt, .hangUp], endOfInput: plan.stopsAtEndOfInput)
-        logger = plan.log.start(bootstrapLogging)
+        self.logger = logger
         for warning in SettingValues.misspelled(Console.variableNames, for: settings.kind, program: programName) {
             logger.warning("\(warning)")
         }

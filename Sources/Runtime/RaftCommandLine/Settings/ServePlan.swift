@@ -26,6 +26,8 @@ package struct ServePlan: Sendable {
             }
         process = ProcessSettings(kind, node)
         process.usesFlags = true
+        // If systemd cannot be reached, the report of the real start warns of that.
+        process.system.reportWaiting = { try? Systemd.reportStart() }
     }
 
     /// Checks everything that can be checked without reading a file.
@@ -55,6 +57,7 @@ package struct ServePlan: Sendable {
         } catch {
             throw error as? Failure ?? Failure(.usage, "\(error)")
         }
+        try ServiceSandbox.check(data: process.directory, environment: values.environment)
         try completeMembers()
         if flags.contains("--peer-listen") { try completePeers() }
         if flags.contains("--backup") { try completeBackup(values) }

@@ -7,10 +7,11 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
     static var kind: NodeStart.Starter { .program }
 
     static func run(_ values: SettingValues) async throws {
+        let logger = LogSettings.start(values, bootstrap: Program.bootstrapLogging)
         let plan = try NodePlan(values, defaults: Program.configure)
         var settings = plan.serve.process
         settings.endsAfterHang = true
-        let process = ProgramProcess(plan.serve, bootstrapLogging: Program.bootstrapLogging)
+        let process = ProgramProcess(plan.serve, logger: logger)
         try await process.run {
             if plan.isWitness {
                 try await serve(process, settings, ClientRules(), machine: { WitnessMachine() }, work: { _ in })

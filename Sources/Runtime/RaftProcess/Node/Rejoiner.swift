@@ -100,6 +100,7 @@ package final class Rejoiner: Sendable {
             let reason = "it keeps its data until a leader takes it back, and tries its files again: \(error.finding)"
             if state.withLock({ exchange(&$0.lastFailure, with: error) }) != error {
                 logger.error("node \(settings.node.id) listens on \(settings.listen), but cannot start; \(reason)")
+                settings.system.reportWaiting()
             }
             guard try await isAgreed(reason) else {
                 if Task.isCancelled { throw RaftError(.cancelled, "node \(settings.node.id) did not start: \(reason)") }

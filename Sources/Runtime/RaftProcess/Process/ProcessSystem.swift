@@ -16,6 +16,8 @@ package struct ProcessSystem: Sendable {
     package var residentBytes: @Sendable () -> Int? = { ProcessMemory.residentBytes }
     package var memoryLimit: @Sendable () -> Int? = { ProcessMemory.systemLimit }
     package var trimMemory: @Sendable () -> Void = { ProcessMemory.trim() }
+    /// Tells the service manager that the start now waits for other members, so that the machine's boot does not.
+    package var reportWaiting: @Sendable () -> Void = {}
 
     package init() {}
 }

@@ -225,6 +225,10 @@ struct BundleInstall: AsyncParsableCommand {
         else {
             return try say("\(Installation.context) is installed; root can use it without --context")
         }
+        // The permission to begin empty must not wait for the day on which this data is lost.
+        defer { if node.hasData { unlink(system.firstStart) } }
+        // Otherwise the next restart would run the unit that systemd has read before.
+        if bundle.program != nil, Systemd.isRunning { try await Systemd.reload() }
         if node.isKept { Console.error("the installed certificates and settings are kept; --replace overwrites them") }
         for note in node.notes { Console.error(note) }
         if start == nil, node.hasData {
@@ -234,8 +238,6 @@ struct BundleInstall: AsyncParsableCommand {
         guard start != nil else {
             return try say("\(node.title) is installed; once it has data, run: systemctl enable --now raft")
         }
-        // The permission to begin empty must not wait for the day on which this data is lost.
-        defer { if node.hasData { unlink(system.firstStart) } }
         guard Systemd.isRunning else {
             let first = node.hasData ? "" : " and, the first time only, of \(system.firstStart)"
             return try say(
@@ -243,7 +245,6 @@ struct BundleInstall: AsyncParsableCommand {
             )
         }
         do throws(Failure) {
-            if bundle.program != nil { try await Systemd.reload() }
             try? await Systemd.control("reset-failed")
             for verb in ["enable", "restart"] { try await Systemd.control(verb) }
         } catch {

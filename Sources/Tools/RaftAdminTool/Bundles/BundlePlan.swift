@@ -112,6 +112,9 @@ struct BundlePlan: Codable, Hashable {
             guard !Self.ownVariables.contains(sides[0]) else {
                 throw Failure(.usage, "--set \(sides[0]): the bundle sets this variable; leave it out")
             }
+            for path in try ServicePath.all(of: kind, in: { $0 == sides[0] ? sides[1] : nil }) {
+                try path.checkSandbox()
+            }
             settings[sides[0]] = sides[1].isEmpty ? nil : sides[1]
         }
         let path = program ?? nodeProgram ?? "raft"

@@ -18,7 +18,7 @@ struct Installation {
         let hasData: Bool
         /// Whether the node was installed already, so that its certificates and settings are unchanged.
         let isKept: Bool
-        /// Whether a node that runs needs a restart.
+        /// Whether a node that runs needs a restart, for its variables or its unit.
         let hasNewSettings: Bool
         /// How the settings differ from the bundle's.
         let notes: [String]
@@ -26,7 +26,7 @@ struct Installation {
 
     static let context = ClusterContext.installedPath
     static let data = "/var/lib/raft/data"
-    static let health = "/run/raft/health"
+    static let health = ServiceSandbox.runtimeFolder + "/health"
 
     /// The prefix of all paths; empty except in tests.
     var root = ""
@@ -79,19 +79,23 @@ struct Installation {
                 "\(data) is empty, but \(mark) says that it had data; mount its disk. If the data is lost, \(bundle.kind != .host ? "remove the member and " : "")use --join. Only to begin a new cluster, remove that file"
             )
         }
+        let paths = try ServicePath.all(of: bundle.kind) { variables[$0] }
+        for path in paths {
+            // A path that is in use must not hold up new certificates or revocations.
+            let isNew = variables[path.variable] != before[path.variable]
+            if isNew { try path.checkSandbox(under: root) }
+            if isNew || (start != nil && !hasData) { try path.checkIsWritable(by: service, under: root) }
+        }
 
+        let unitBefore = try PlainFile.optionalText(root + ServiceUnit.path)
         if !isKept {
             try write(bundle, keysFor: service, replacing: replacing)
             try PlainFile.replace(file("raft.env"), with: variables.text, mode: 0o640)
         }
         try addLists(of: bundle)
         if let program = bundle.program { try installUnit(of: program, for: service, replacing: replacing) }
-        // A folder elsewhere may be a disk that is not mounted.
-        if let folder = variables["RAFT_BACKUP"], folder.split(separator: "/").dropLast() == ["var", "lib", "raft"],
-            mkdir(root + folder, 0o700) == 0
-        {
-            try service.take(root + folder)
-        }
+        let hasNewUnit = try PlainFile.optionalText(root + ServiceUnit.path) != unitBefore
+        for path in paths { try path.makeFolder(for: service, under: root) }
         // With RAFT_REJOIN, the mark would stop the start.
         if start == .join, !hasData { unlink(mark) }
         if let first {
@@ -102,7 +106,8 @@ struct Installation {
         }
         return Node(
             title: "node \(node.id) of cluster \(node.cluster)", hasData: hasData, isKept: isKept,
-            hasNewSettings: (before.names + variables.names).contains { before[$0] != variables[$0] }, notes: notes)
+            hasNewSettings: hasNewUnit || (before.names + variables.names).contains { before[$0] != variables[$0] },
+            notes: notes)
     }
 
     /// Sets the bundle's variables, and removes those of an earlier bundle. Returns the notes of ``Node``.

@@ -6,9 +6,8 @@ enum ServiceUnit {
 
     /// - Throws: if a unit cannot run a program at this path.
     static func check(program: String) throws(Failure) {
-        guard program.hasPrefix("/"),
-            program.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/-_.+".contains($0)) }),
-            !["/home/", "/root/", "/tmp/", "/var/tmp/"].contains(where: program.hasPrefix)
+        guard program.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "/-_.+".contains($0)) }),
+            ServiceSandbox.fault(of: program, for: .reading) == nil
         else {
             throw Failure(
                 .usage,
@@ -40,6 +39,8 @@ enum ServiceUnit {
         TimeoutStartSec=infinity
         User=raft
         Group=raft
+        Environment=LIBDISPATCH_LOG=NO
+        Environment=SWIFT_BACKTRACE=threads=crashed,registers=none,images=none
         EnvironmentFile=/etc/raft/raft.env
         EnvironmentFile=-/run/raft-first-start
         ExecStart=\(program) serve
@@ -56,7 +57,8 @@ enum ServiceUnit {
         NoNewPrivileges=yes
         PrivateTmp=yes
         ProtectHome=yes
-        ProtectSystem=strict
+        ProtectSystem=full
+        ReadWritePaths=-/usr/local
 
         [Install]
         WantedBy=multi-user.target

@@ -10,8 +10,9 @@ enum ServedNode: ServedProcess {
     private static let maximumRebuildCount = 3
 
     static func run(_ values: SettingValues) async throws {
+        let logger = LogSettings.start(values) { LoggingSystem.bootstrap { StandardErrorLog(label: $0) } }
         let plan = try ServePlan(kind, values)
-        let process = ProgramProcess(plan) { LoggingSystem.bootstrap { StandardErrorLog(label: $0) } }
+        let process = ProgramProcess(plan, logger: logger)
         do {
             try await process.run { try await serveWithRestarts(plan.process, in: process) }
         } catch let error as RaftError {
