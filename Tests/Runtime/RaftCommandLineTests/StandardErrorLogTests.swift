@@ -1,5 +1,6 @@
 import Foundation
 import Logging
+import Raft
 import Testing
 
 @testable import RaftCommandLine
@@ -53,6 +54,11 @@ struct StandardErrorLogTests {
     func lastLine(end: String) {
         #expect(Console.lastLogLine("tea\(end)<0>b", inJournal: false) == Array("tea; <0>b\n".utf8))
         #expect(Console.lastLogLine("tea\(end)<0>b", inJournal: true) == Array("<2>tea; <0>b\n".utf8))
+    }
+
+    @Test("An error of the library is one line in any log")
+    func description() {
+        #expect("\(RaftError(.stateMachine, "no tea\nforged"))" == #"no tea\x0aforged"#)
     }
 
     @Test("A line keeps its error, as text and as JSON")

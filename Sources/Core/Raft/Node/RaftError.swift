@@ -332,7 +332,8 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         hasher.combine(leader)
     }
 
-    public var description: String { message }
+    /// The message on one line. It may quote a client, and a program's own log may not escape line ends.
+    public var description: String { MemberText.escaped(message) }
 
     /// Converts an error that storage, a transport or a state machine threw. A `RaftError` is kept as it is; any other
     /// error becomes a message.

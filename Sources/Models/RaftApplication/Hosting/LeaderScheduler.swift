@@ -413,7 +413,9 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
             return pause
         }
         if let pause, pause > .zero, let error, isTimeToWarn(now) {
-            logger.warning("effect \(attempt.id) has failed, and is tried again in \(pause): \(error)")
+            // The error may quote a client, and a program's own log may not escape line ends.
+            let reason = MemberText.escaped("\(error)")
+            logger.warning("effect \(attempt.id) has failed, and is tried again in \(pause): \(reason)")
         }
         pollSoon()
     }
