@@ -109,9 +109,9 @@ struct TransactionTextTests {
     @Test("Each line is one clause, and empty lines and comments are skipped")
     func lines() {
         #expect(
-            TransactionText.lines(Array("# take it\n\n  if absent a\r\n\r\nthen put a 1".utf8)).map {
+            TransactionText.lines(Array("# take it\r  if absent a\r\n\r\nthen put a 1".utf8)).map {
                 String(decoding: $0, as: UTF8.self)
-            } == ["if absent a\r", "then put a 1"])
+            } == ["if absent a", "then put a 1"])
     }
 
     @Test("A result is printed line by line, and as JSON with every field")

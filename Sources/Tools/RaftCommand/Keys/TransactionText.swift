@@ -33,8 +33,8 @@ enum TransactionText {
 
     /// The clauses of a text, one per line. Empty lines and lines that begin with # are skipped.
     static func lines(_ text: [UInt8]) -> [[UInt8]] {
-        text.split(separator: 10).map { Array($0.drop { $0 == 32 || $0 == 9 }) }
-            .filter { !$0.isEmpty && $0.first != 35 && $0 != [13] }
+        text.split { $0 == 10 || $0 == 13 }.map { Array($0.drop { $0 == 32 || $0 == 9 }) }
+            .filter { !$0.isEmpty && $0.first != 35 }
     }
 
     private static func condition(_ words: inout Words) throws(ArgumentProblem) -> NestedTransaction.Condition {
