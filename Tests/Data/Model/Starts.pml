@@ -39,6 +39,7 @@ typedef Node {
     byte lastIndex;
     byte currentTerm;
     byte leads;
+    byte hasVoted;
     byte commitIndex;
     byte met;  // The members whose first incarnation this one has recorded.
     byte learned;  // The id of the entry that node 0 has named as committed after this node's start.
@@ -59,7 +60,7 @@ hidden byte i, common, holders, willing;
 #define LAST_ID(n) ID(n, node[n].lastIndex)
 #define ADMITS(a, b) (HAS(replaced, a) || !HAS(replaced, b) || !HAS(node[a].met, b))
 #define CONNECTS(a, b) (b < NODES && ADMITS(a, b) && ADMITS(b, a) && !node[a].hasStopped && !node[b].hasStopped)
-#define IS_FIRST_ELECTION(candidate) (node[candidate].lastIndex == 0)
+#define IS_FIRST_ELECTION(candidate) (node[candidate].lastIndex == 0 && !node[candidate].hasVoted)
 
 #ifdef VOTES_BEFORE_MEETING
 #define HAS_MET_ALL(n) true
@@ -67,9 +68,9 @@ hidden byte i, common, holders, willing;
 #define HAS_MET_ALL(n) ((node[n].met | replaced | SET(n)) == EVERYBODY)
 #endif
 #ifdef MAJORITY_FOUNDS
-#define IS_ELECTED(candidate, votes) IS_MAJORITY(votes)
+#define MAY_BEGIN(preVotes) IS_MAJORITY(preVotes)
 #else
-#define IS_ELECTED(candidate, votes) (IS_FIRST_ELECTION(candidate) -> votes == EVERYBODY : IS_MAJORITY(votes))
+#define MAY_BEGIN(preVotes) (preVotes == EVERYBODY)
 #endif
 #ifdef VOTES_WITHOUT_ASKING
 #define HAS_LEARNED_ENTRY(candidate, n) true
@@ -90,7 +91,7 @@ hidden byte i, common, holders, willing;
     fi
 #define CAN_MEET(a, b) (a < b && CONNECTS(a, b) && !HAS(node[a].met | replaced, b) && !HAS(replaced, a))
 #define CAN_SEND(l, n) (n != l && node[l].leads && CONNECTS(l, n) && node[n].currentTerm <= node[l].currentTerm)
-#define IS_SPARE(n) (n != me && HAS(choice, n) && IS_ELECTED(me, (choice & ~SET(n))))
+#define IS_SPARE(n) (n != me && HAS(choice, n) && IS_MAJORITY((choice & ~SET(n))))
 
 inline meet(a, b) {
     node[a].met = node[a].met | (SET(b) & ~replaced & ~SET(a));
@@ -111,15 +112,28 @@ inline append(l) {
     printf("node %d appends entry %d\n", l, node[l].lastIndex)
 }
 
+// The pre-vote of a first election has passed. The candidate has voted for itself, and may lose or win.
+inline begin(candidate) {
+    printf("node %d begins the first election with %d pre-votes\n", candidate, COUNT(willing));
+    reachedIf(true, firstElection);
+    node[candidate].hasVoted = true;
+    EACH(i) {
+        if
+        :: HAS(willing, i) -> meet(candidate, i)
+        :: else
+        fi
+    };
+    skip
+}
+
 inline win(l) {
     highestTerm++;
     printf("node %d wins term %d with %d votes\n", l, highestTerm, COUNT(choice));
-    reachedIf(IS_FIRST_ELECTION(l), firstElection);
-    reachedIf(replaced != 0 && !IS_FIRST_ELECTION(l), survivorElected);
+    reachedIf(replaced != 0 && highestTerm > 1, survivorElected);
     reachedIf(hasRolledBack && answeredIndex > 0, electedAfterAnswer);
     EACH(i) {
         if
-        :: HAS(choice, i) -> node[i].leads = false; node[i].currentTerm = highestTerm; meet(l, i)
+        :: HAS(choice, i) -> node[i].leads = false; node[i].hasVoted = true; node[i].currentTerm = highestTerm; meet(l, i)
         :: else
         fi
     };
@@ -219,7 +233,11 @@ end:
             d_step {
                 willing = 0;
                 EACH(i) { willing = willing | (GRANTS(i, me) -> SET(i) : 0) };
-                choice = (HAS(willing, me) && IS_ELECTED(me, willing) -> willing : 0)
+                choice = (!IS_FIRST_ELECTION(me) && HAS(willing, me) && IS_MAJORITY(willing) -> willing : 0);
+                if
+                :: IS_FIRST_ELECTION(me) && HAS(willing, me) && MAY_BEGIN(willing) -> begin(me)
+                :: else
+                fi
             };
             do
             :: IS_SPARE(0) -> choice = choice & ~SET(0)
@@ -242,6 +260,7 @@ end:
             forget(me, 0);
             node[me].currentTerm = 0;
             node[me].met = 0;
+            node[me].hasVoted = false;
             replaced = replaced | SET(me)
         }
         :: ROLLED_BACK != 0 && me == 0 && !hasRolledBack && committedCount > 1 ->

@@ -105,7 +105,10 @@ struct LanguageTests {
         ("start all\nstart 1 with release 7", "node 1 is running"),
         ("zones east and west are 1 ms apart", "no node is in zone east"),
         ("node 3 is a witness\nstart all\nput x=1 at 3", "is a witness"),
-        ("start 1 2\nwait 1 s\nexpect entry 2@1 is on the disks of 1 3", "on the disks of [1, 2]"),
+        (
+            "start all\nlet only 1 campaign\nwait until node 1 leads\ncrash 3\nwait 1 s\nexpect entry 2@1 is on the disks of 1 3",
+            "on the disks of [1, 2]"
+        ),
         ("start all\nwait 1 s\nexpect entry 2@1 is only on the disks of 1 2", "on the disks of [1, 2, 3]"),
         ("node 3 is a witness\nstart all\nwait 1 s\nexpect entry 2@1 is on the disk of 3", "on the disks of [1, 2]"),
         (

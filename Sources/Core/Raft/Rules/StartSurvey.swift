@@ -43,7 +43,7 @@ struct StartSurvey: Sendable {
         if let committed, lastLog < committed.entry { return false }
         guard let startedAt else { return true }
         // Once each initial member has met all others, every survivor recognizes a second incarnation.
-        if state.awaitsFirstLeader, lastLog == state.log.last { return unmetVoters(state).isEmpty }
+        if state.needsAllVoters, lastLog == state.log.last { return unmetVoters(state).isEmpty }
         let timeout = state.timing.electionTimeout
         let waited = state.now - startedAt
         if waited < timeout.lowerBound, !silentMembers(state).isEmpty { return false }
@@ -70,7 +70,7 @@ struct StartSurvey: Sendable {
         let timeout = state.timing.electionTimeout.lowerBound
         let silent = silentMembers(state)
         let isOverdue = state.now - startedAt >= timeout
-        guard isOverdue ? state.awaitsFirstLeader && !unmetVoters(state).isEmpty : !silent.isEmpty else {
+        guard isOverdue ? state.needsAllVoters && !unmetVoters(state).isEmpty : !silent.isEmpty else {
             nextQuestion = nil
             return
         }
@@ -109,7 +109,7 @@ struct StartSurvey: Sendable {
 
     /// Says who is missing for the first election; nil if nobody is known to be.
     func text(_ state: borrowing NodeState) -> String? {
-        guard state.awaitsFirstLeader, let configuration = state.membership.current else { return nil }
+        guard state.needsAllVoters, let configuration = state.membership.current else { return nil }
         let unmet = startedAt == nil ? [] : unmetVoters(state)
         let unreachable = state.unreachable
         let missing = configuration.voters.compactMap { voter -> String? in
@@ -134,12 +134,15 @@ struct StartSurvey: Sendable {
 }
 
 extension NodeState {
-    /// Whether the log has only the configuration of a bootstrap or a restore, so that no leader is known to have existed.
+    /// Whether the log has only the configuration of a bootstrap or a restore, and no election is known to have begun. A vote
+    /// proves that all voters have granted a pre-vote, and so have met each other.
     ///
     /// The first configuration of a group on hosts binds its members, because the hosts have agreed on it.
-    var awaitsFirstLeader: Bool {
+    var needsAllVoters: Bool {
         let last = log.last
-        guard last == membership.currentID, let configuration = membership.current else { return false }
+        guard last == membership.currentID, hardState.votedFor == nil, let configuration = membership.current else {
+            return false
+        }
         let isBeginning = last == LogID(term: 0, index: 1) || (last == log.purged && IndexGap.isBefore(last.index))
         return isBeginning && configuration.members.allSatisfy { $0.incarnation == nil }
     }

@@ -35,9 +35,9 @@ final class FloorLab {
     private var totals: [NodeID: Locked<Int64>] = [:]
     private let members: ClusterConfiguration
 
-    init(_ voters: [NodeID] = [1, 2, 3], starting: [NodeID]? = nil) throws {
+    init(_ voters: [NodeID] = [1, 2, 3]) throws {
         members = try ClusterConfiguration(voters: voters.map { .init(id: $0, address: "local:\($0)") })
-        for id in starting ?? voters { try start(id) }
+        for id in voters { try start(id) }
         try add(5)
     }
 
@@ -157,11 +157,9 @@ struct StateFloorTests {
         #expect(try lab.firstAnswer(of: 1) == 5)
     }
 
-    @Test("A new member, and an initial one that comes late, begin with what the cluster has")
+    @Test("A new member begins with what the cluster has")
     func newcomers() throws {
-        let lab = try FloorLab(starting: [1, 2])
-        try lab.start(3)
-        #expect(try lab.firstAnswer(of: 3) == 5)
+        let lab = try FloorLab()
         try lab.start(4)
         #expect(lab.read(4) == nil)
         try lab.leader().membership.perform(MembershipRequest.add(4, address: "local:4"), timeout: nil) { _ in }

@@ -41,15 +41,17 @@ struct StrandedMemberTests {
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         }
         func until(_ isSo: () -> Bool) async throws { while !isSo() { try await Task.sleep(for: .milliseconds(2)) } }
-        for node in nodes.prefix(2) { try await node.start() }
+        for node in nodes { try await node.start() }
         try await until { nodes.contains { $0.status.role == .leader } }
         let at = try #require(nodes.firstIndex { $0.status.role == .leader })
         let leader = nodes[at]
+        let behind = (at + 1) % nodes.count
+        network.setCut(true, from: ids[at], to: ids[behind])
         _ = try await leader.propose(.init(7))
         let last = try await leader.triggerSnapshot().last.index
         try await until { leader.status.purged >= last }
         stores[at].hasFailed.withLock { $0 = true }
-        try await nodes[2].start()
+        network.setCut(false, from: ids[at], to: ids[behind])
         var status = leader.status
         try await until {
             status = leader.status
@@ -58,9 +60,9 @@ struct StrandedMemberTests {
         // A busy machine may have caused an election.
         if status.role == .leader {
             #expect(status.failureTolerance == 0)
-            #expect(status.peers.first { $0.id == 3 }?.stall?.contains("the disk has failed") == true)
+            #expect(status.peers.first { $0.id == ids[behind] }?.stall?.contains("the disk has failed") == true)
         }
-        try await until { nodes[2].status.lastApplied >= last }
+        try await until { nodes[behind].status.lastApplied >= last }
         for node in nodes { await node.stop() }
     }
 }

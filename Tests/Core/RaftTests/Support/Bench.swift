@@ -34,17 +34,25 @@ final class Bench {
 
     func drop() { node = nil }
 
-    /// Grants the node the pre-votes and votes of node 2 until it leads.
+    /// Grants the node the pre-votes of nodes 2 and 3, and the vote of node 2, until it leads.
     func elect() {
         for _ in 0..<50 where node?.status.role != .leader {
             loop.advance(.ms(100))
-            for case .vote(let request) in transport.takeSent(to: 2) {
-                transport.reply(
-                    .vote(
-                        VoteReply(phase: request.phase, round: request.round, term: request.term, isGranted: true)),
-                    from: 2)
+            for peer in [2, 3] as [NodeID] {
+                for request in transport.takeSent(to: peer) { grant(request, from: peer) }
             }
             loop.run()
+        }
+    }
+
+    private func grant(_ request: PeerRequest, from peer: NodeID) {
+        switch request {
+        case .vote(let request) where request.phase == .preVote || peer == 2:
+            let reply = VoteReply(phase: request.phase, round: request.round, term: request.term, isGranted: true)
+            transport.reply(.vote(reply), from: peer)
+        case .readIndex(let request):
+            transport.reply(.readIndex(ReadIndexReply(term: 0, id: request.id, index: nil)), from: peer)
+        default: break
         }
     }
 

@@ -160,7 +160,7 @@ struct CandidateRules: RoleRules {
         if phase == .preVote, !state.survey.admits(state.log.last, state) { return false }
         if phase == .vote, state.survey.mayHaveVoted(in: state.currentTerm) { return false }
         // A majority may have been bootstrapped a second time, and only the last member would know.
-        if state.awaitsFirstLeader { return configuration.voters.allSatisfy(granted.contains) }
+        if state.needsAllVoters { return configuration.voters.allSatisfy(granted.contains) }
         return VoterQuorum(configuration).isReached { granted.contains($0) }
     }
 

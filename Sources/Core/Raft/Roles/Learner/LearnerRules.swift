@@ -52,7 +52,7 @@ struct LearnerRules: RoleRules {
         guard let batch = builder.finish() else { return .stay }
         state.write(keeping: .zero, [batch], configurations: [(batch.last, configuration)], &effects)
         state.initializing = call
-        if state.awaitsFirstLeader { state.survey.begin(in: state.currentTerm, now: state.now) }
+        if state.needsAllVoters { state.survey.begin(in: state.currentTerm, now: state.now) }
         return .become(.follower)
     }
 

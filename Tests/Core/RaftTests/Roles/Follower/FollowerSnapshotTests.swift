@@ -110,13 +110,12 @@ struct FollowerSnapshotTests {
         #expect(desk.summary.snapshot == LogID(7, 4))
     }
 
-    @Test("A snapshot that contradicts a committed entry or has a term above its sender's is refused with an error")
+    @Test("A snapshot with a term above its sender's is refused, and one that contradicts a commit stops the member")
     func contradiction() {
         let desk = follower(log: [1, 1, 2, 3, 3, 3, 3], commit: 7)
-        #expect(desk.step([message(piece(of: snapshot, term: 5))]).acts == [.note(.error)])
-        #expect(
-            desk.step([.snapshotPiece(result(.durable, of: snapshot))]).acts == [.note(.error), .discardSnapshot])
         #expect(desk.step([message(piece(of: manifest(9, 6), term: 5))]).acts == [.note(.error)])
+        #expect(desk.step([message(piece(of: snapshot, term: 5))]).acts == [.keepContradiction(7), .note(.error)])
+        #expect(desk.step([.snapshotPiece(result(.durable, of: snapshot))]).acts == [.discardSnapshot])
         #expect(desk.summary.last == LogID(7, 3))
     }
 
