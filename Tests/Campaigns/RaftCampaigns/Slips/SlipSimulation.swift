@@ -20,6 +20,7 @@ package final class SlipSimulation {
         profile.layout = ClusterLayout()
         profile.configuration.heartbeatInterval = .milliseconds(100)
         profile.configuration.electionTimeout = .milliseconds(400)...(.milliseconds(800))
+        profile.configuration.sessionTimeout = .seconds(3600)
         profile.workload.clientCount = 2
         profile.workload.sessionClientCount = 0
         profile.workload.pause = 20_000_000...200_000_000
