@@ -243,7 +243,7 @@ struct BundleTests {
     }
 
     @Test("A mistake in cluster.json is named with its place, and an unreadable list makes no bundle")
-    func mistakes() throws {
+    func mistakesInFiles() throws {
         let plan = try text("prod/cluster.json")
         func problem() -> String { refusal { _ = try folder.update(settings: [], renewingFor: nil) } }
         try write("prod/cluster.json", plan.replacing("\"address\"", with: "\"adress\""))
