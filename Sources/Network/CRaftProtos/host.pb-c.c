@@ -1707,7 +1707,7 @@ const ProtobufCMessageDescriptor raft__host__v1__answer__descriptor =
   (ProtobufCMessageInit) raft__host__v1__answer__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__host__v1__memory__field_descriptors[5] =
+static const ProtobufCFieldDescriptor raft__host__v1__memory__field_descriptors[8] =
 {
   {
     "promised",
@@ -1769,10 +1769,49 @@ static const ProtobufCFieldDescriptor raft__host__v1__memory__field_descriptors[
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "is_outvoted",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, is_outvoted),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "damaged_term",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, damaged_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "damaged_index",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Host__V1__Memory, damaged_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__host__v1__memory__field_indices_by_name[] = {
   1,   /* field[1] = accepted */
   2,   /* field[2] = claimed */
+  7,   /* field[7] = damaged_index */
+  6,   /* field[6] = damaged_term */
+  5,   /* field[5] = is_outvoted */
   4,   /* field[4] = is_recovering */
   3,   /* field[3] = met */
   0,   /* field[0] = promised */
@@ -1780,7 +1819,7 @@ static const unsigned raft__host__v1__memory__field_indices_by_name[] = {
 static const ProtobufCIntRange raft__host__v1__memory__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 5 }
+  { 0, 8 }
 };
 const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor =
 {
@@ -1790,7 +1829,7 @@ const ProtobufCMessageDescriptor raft__host__v1__memory__descriptor =
   "Raft__Host__V1__Memory",
   "raft.host.v1",
   sizeof(Raft__Host__V1__Memory),
-  5,
+  8,
   raft__host__v1__memory__field_descriptors,
   raft__host__v1__memory__field_indices_by_name,
   1,  raft__host__v1__memory__number_ranges,

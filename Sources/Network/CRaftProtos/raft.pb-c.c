@@ -142,6 +142,51 @@ void   raft__peer__v1__hello_refusal__free_unpacked
   assert(message->base.descriptor == &raft__peer__v1__hello_refusal__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__peer__v1__member_report__init
+                     (Raft__Peer__V1__MemberReport         *message)
+{
+  static const Raft__Peer__V1__MemberReport init_value = RAFT__PEER__V1__MEMBER_REPORT__INIT;
+  *message = init_value;
+}
+size_t raft__peer__v1__member_report__get_packed_size
+                     (const Raft__Peer__V1__MemberReport *message)
+{
+  assert(message->base.descriptor == &raft__peer__v1__member_report__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__peer__v1__member_report__pack
+                     (const Raft__Peer__V1__MemberReport *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__peer__v1__member_report__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__peer__v1__member_report__pack_to_buffer
+                     (const Raft__Peer__V1__MemberReport *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__peer__v1__member_report__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Peer__V1__MemberReport *
+       raft__peer__v1__member_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Peer__V1__MemberReport *)
+     protobuf_c_message_unpack (&raft__peer__v1__member_report__descriptor,
+                                allocator, len, data);
+}
+void   raft__peer__v1__member_report__free_unpacked
+                     (Raft__Peer__V1__MemberReport *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__peer__v1__member_report__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__peer__v1__revocations__init
                      (Raft__Peer__V1__Revocations         *message)
 {
@@ -1402,6 +1447,135 @@ const ProtobufCMessageDescriptor raft__peer__v1__hello_refusal__descriptor =
   raft__peer__v1__hello_refusal__field_indices_by_name,
   1,  raft__peer__v1__hello_refusal__number_ranges,
   (ProtobufCMessageInit) raft__peer__v1__hello_refusal__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__peer__v1__member_report__field_descriptors[8] =
+{
+  {
+    "voter",
+    1,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, voter),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "generation",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_generation",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, has_generation),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_term",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, last_term),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "last_index",
+    5,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, last_index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_rejoining",
+    6,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, is_rejoining),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "has_leader",
+    7,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, has_leader),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "defect",
+    8,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__MemberReport, defect),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__peer__v1__member_report__field_indices_by_name[] = {
+  7,   /* field[7] = defect */
+  1,   /* field[1] = generation */
+  2,   /* field[2] = has_generation */
+  6,   /* field[6] = has_leader */
+  5,   /* field[5] = is_rejoining */
+  4,   /* field[4] = last_index */
+  3,   /* field[3] = last_term */
+  0,   /* field[0] = voter */
+};
+static const ProtobufCIntRange raft__peer__v1__member_report__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 8 }
+};
+const ProtobufCMessageDescriptor raft__peer__v1__member_report__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.peer.v1.MemberReport",
+  "MemberReport",
+  "Raft__Peer__V1__MemberReport",
+  "raft.peer.v1",
+  sizeof(Raft__Peer__V1__MemberReport),
+  8,
+  raft__peer__v1__member_report__field_descriptors,
+  raft__peer__v1__member_report__field_indices_by_name,
+  1,  raft__peer__v1__member_report__number_ranges,
+  (ProtobufCMessageInit) raft__peer__v1__member_report__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__peer__v1__revocations__field_descriptors[4] =

@@ -49,6 +49,8 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     package var fixedGroupCount: Int { context.settings.layout?.names.count ?? 0 }
     package var generation: HostGeneration { context.generation }
     package var clusterGeneration: ClusterGeneration { generation.named(context.service ?? context.disk.rawValue) }
+    /// See ``HostBeat/service``.
+    package var service: UInt64? { context.service }
     package var status: HostStatus { published.status.withLock { $0 } }
     /// A part of ``status`` that is cheap enough to read for each call.
     package var cutOffHosts: Set<NodeID> { published.status.withLock { $0.cutOffHosts } }
@@ -129,8 +131,8 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
     }
 
     /// Ends once this host leads the group as its only voter.
-    package func recover(_ name: String, within timeout: Duration, _ call: HostCall) {
-        begin(.recover(name), timeout, call)
+    package func recover(_ name: String, acceptsLoss: Bool = false, within timeout: Duration, _ call: HostCall) {
+        begin(.recover(name, acceptsLoss: acceptsLoss), timeout, call)
     }
 
     /// Sets this host's replica aside, if it has stopped or another group of the same name has a leader.

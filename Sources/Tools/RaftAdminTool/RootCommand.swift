@@ -18,11 +18,7 @@ extension RootCommand {
                 try ByteText.checkEncoding(of: arguments)
                 command = try parseAsRoot(arguments)
             }
-            if var asynchronous = command as? any AsyncParsableCommand {
-                try await asynchronous.run()
-            } else {
-                try DataHandover.run(&command)
-            }
+            try await DataHandover.run(&command)
         } catch let failure as Failure {
             Console.error(
                 ByteText.legible(

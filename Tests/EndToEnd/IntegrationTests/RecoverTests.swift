@@ -89,6 +89,77 @@ struct RecoverTests {
         }
     }
 
+    @Test("A recovery is refused beside a leader or a newer log, and counts a member that hangs as lost")
+    func asks() async throws {
+        let cluster = try await ServedCluster(3)
+        try await cluster.bootstrap([1, 2, 3])
+        try await cluster.putUntilDone("a", "1")
+        try await eventually("node 3 has it") {
+            try await cluster.run("get", "a", "--local", "--context", "only-3.json").code == 0
+        }
+        try await cluster.stop(3)
+        try await cluster.putUntilDone("b", "2")
+        func recover(_ options: String, hasCertificate: Bool = true) async throws -> RaftProgram.Ending {
+            let variables = hasCertificate ? "RAFT_CERT=peer-3.pem RAFT_KEY=peer-3-key.pem RAFT_CA=ca.pem" : ""
+            return try await RaftProgram.shell(
+                "\(variables) $RAFT recover \(options) --data data-3", in: cluster.directory.path)
+        }
+        let apply = "apply --into again-3 --yes --accept-loss"
+        let unasked = try await recover(apply, hasCertificate: false)
+        #expect(unasked.code == 1 && unasked.errors.contains("Set RAFT_CERT"), "\(unasked.errors)")
+        let led = try await recover(apply)
+        #expect(led.code == 1 && led.errors.contains("recovery refused: node"), "\(led.errors)")
+        let drill = try await recover("plan --drill", hasCertificate: false)
+        #expect(drill.code == 0, "\(drill.errors)")
+
+        try await cluster.stop(1, SIGKILL)
+        try await eventually("the newer log of node 2 is named") {
+            try await recover("plan --accept-loss").errors.contains("recover from node 2")
+        }
+        #expect(!FileManager.default.fileExists(atPath: cluster.file("again-3")))
+        cluster.programs[2]?.signal(SIGSTOP)
+        let alone = try await recover(apply)
+        #expect(alone.code == 0 && alone.text.contains("nodes [1, 2]: no answer"), "\(alone.errors)")
+        try await cluster.stop(2, SIGKILL)
+    }
+
+    @Test(
+        "An empty cluster does not begin beside the backups of a lost one, and never removes them", arguments: [1, 2])
+    func backupsOfLostCluster(memberCount: Int) async throws {
+        let cluster = try await ServedCluster(memberCount)
+        let ids = Array(1...memberCount)
+        let folder = cluster.file("backups")
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        func backups() throws -> Set<String> {
+            Set(try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".snapshot") })
+        }
+        let settings = ["RAFT_BACKUP": folder, "RAFT_EVERY": "1s", "RAFT_KEEP": "1"]
+        cluster.environment = settings
+        try await cluster.bootstrap(ids)
+        try await cluster.putUntilDone("a", "1")
+        try await eventually("there is a backup") { try !backups().isEmpty }
+        for id in ids { try await cluster.stop(id) }
+        let old = try backups()
+
+        let bootstrap = try await cluster.failure(1, data: "new-1", "--bootstrap", "--members", cluster.members)
+        #expect(bootstrap.code == 1 && bootstrap.errors.contains("has run before"), "\(bootstrap.errors)")
+        // The folder is named only at the second start.
+        cluster.environment = [:]
+        for id in ids { try await cluster.start(id, data: "new-\(id)", "--bootstrap", "--members", cluster.members) }
+        for number in 1...10 { try await cluster.putUntilDone("b", "\(number)") }
+        for id in ids { try await cluster.stop(id) }
+        cluster.environment = settings
+        for id in ids { try await cluster.start(id, data: "new-\(id)") }
+        var seen: Set<String> = []
+        try await eventually("the new cluster has removed a backup of its own") {
+            try await cluster.putUntilDone("c", "1")
+            let present = try backups()
+            seen.formUnion(present.subtracting(old))
+            return !seen.isSubset(of: present)
+        }
+        #expect(try old.isSubset(of: backups()))
+    }
+
     @Test("Commands use the generation that has superseded the other, and refuse to choose", arguments: [true, false])
     func twoGenerations(supersedes: Bool) async throws {
         let cluster = try await ServedCluster(2)

@@ -91,6 +91,28 @@ struct GroupLifeTests {
         try lab.recover("a", on: 3)
     }
 
+    @Test("A damaged replica is recovered only if the loss is accepted, and its intact entries are set aside")
+    func damagedSurvivor() throws {
+        let lab = try HostLab(starting: [1, 2, 3])
+        try lab.create("a", on: 1, 2, 3)
+        for padding in [0, 0, 300, 0, 0] { try lab.write("a", at: 1, padding: padding) }
+        let last = try lab.node("a", on: 1).status.last
+        try lab.kill(1, 2, 3)
+        let disk = lab.world.host(1).fileSystem
+        for (path, bytes) in disk.snapshot() where path.hasSuffix(".segment") {
+            guard let padding = bytes.firstRange(of: [UInt8](repeating: 7, count: 300)) else { continue }
+            disk.damage(path, at: padding.lowerBound + 100)
+        }
+        try lab.start(1)
+        let error = #expect(throws: RaftError.self) { try lab.recover("a", on: 1) }
+        #expect(error?.message.contains("--accept-loss") == true)
+        try lab.call(at: 1) { $0.recover("a", acceptsLoss: true, within: $1, $2) }
+        #expect(try lab.write("a", at: 1) == 3)
+        let aside = try #require(try lab.world.host(1).host?.listAside())
+        let ends = try aside.map { try OfflineLog($0.path, fileSystem: disk).last }
+        #expect(ends.count == 2 && ends.last?.index ?? 0 >= last.index, "\(ends)")
+    }
+
     @Test("A recovery ends old replicas that it has never heard of, and they are set aside whole")
     func oldMajority() throws {
         let lab = try HostLab()

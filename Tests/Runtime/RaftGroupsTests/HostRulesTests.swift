@@ -19,9 +19,9 @@ struct HostRulesTests {
     }
 
     /// The hosts that would go on to recover the group.
-    private func recovering(_ reports: Reports) -> [NodeID] {
+    private func recovering(_ reports: Reports, acceptsLoss: Bool = false) -> [NodeID] {
         reports.compactMap { host, own in
-            let rules = RecoveryRules(name: "g", cluster: "test/g", id: host, own: own, reports: reports)
+            let rules = RecoveryRules(name: "g", id: host, own: own, reports: reports, acceptsLoss: acceptsLoss)
             if case .recover = rules.decide() { return host }
             return nil
         }
@@ -44,6 +44,28 @@ struct HostRulesTests {
         stopped.stopReason = "its state machine has failed"
         #expect(recovering([(1, own), (2, starting)]) == [])
         #expect(recovering([(1, own), (2, stopped)]) == [2])
+    }
+
+    @Test("A newer log at an outvoted replica needs an accepted loss, and then the sound replica recovers")
+    func outvoted() throws {
+        var outvoted = try replica(through: 6)
+        outvoted.isOutvoted = true
+        let reports: Reports = [(1, outvoted), (2, try replica(through: 5))]
+        #expect(recovering(reports) == [])
+        #expect(recovering(reports, acceptsLoss: true) == [2])
+        #expect(recovering([(1, outvoted)]) == [])
+        #expect(recovering([(1, outvoted)], acceptsLoss: true) == [1])
+    }
+
+    @Test("A damaged replica counts with all that it has had, and yields to a sound one that has it too")
+    func damagedReplica() throws {
+        var damaged = try replica(through: 2)
+        damaged.stopReason = "it has lost records"
+        damaged.isDamaged = true
+        damaged.endBeforeDamage = LogID(term: 1, index: 9)
+        #expect(recovering([(1, damaged), (2, try replica(through: 9))]) == [2])
+        #expect(recovering([(1, damaged), (2, try replica(through: 5))]) == [])
+        #expect(recovering([(1, damaged), (2, try replica(through: 5))], acceptsLoss: true) == [2])
     }
 
     @Test("A caller is sent to the leader, or else to the longest log, and may wait for a group that nobody has")

@@ -7,6 +7,8 @@ import RaftStorage
 import TestSupport
 import Testing
 
+@testable import RaftTransport
+
 @Suite("Members that meet a recovery of their cluster", .live, .serialized, .timeLimit(.minutes(20)))
 struct SuccessorTests {
     let lab: RuntimeLab
@@ -65,6 +67,46 @@ struct SuccessorTests {
         #expect(error?.message.contains("was superseded") == true)
         try FileManager.default.removeItem(atPath: lab.data(2) + "/superseded")
         #expect(try await lab.run(2, members: members) { $0.status.configuration?.voters } == [1, 2])
+    }
+
+    @Test("A program asks the old members when it starts, and completes no recovery while they have a majority with it")
+    func asksAtStart() async throws {
+        try await prepare()
+        let error = try await lab.run(2, listen: addresses[1], members: members) { _ in
+            await #expect(throws: RaftError.self) { try await lab.run(1, members: members) { _ in } }
+        }
+        #expect(error?.message.contains("recovery refused") == true && error?.message.contains(".recover") == true)
+        #expect(!FileManager.default.fileExists(atPath: lab.directory.file("old/recovered")))
+        #expect(try await lab.run(1, members: members) { try await RuntimeLab.add(1, $0) } == 1)
+    }
+
+    @Test("Pre-votes tell whether a member has a newer log or a leader, as those of 0.8.0 must be asked")
+    func preVotes() async throws {
+        try await prepare()
+        let old = try OfflineDirectory(lab.directory.file("old"))
+        let survivor = old.survivor
+        old.close()
+        try FileManager.default.removeItem(atPath: lab.data(1) + ".recover")
+        try FileManager.default.moveItem(atPath: lab.directory.file("old"), toPath: lab.data(1))
+        @Sendable func ask(lastTerm: Term) async throws -> OldMember {
+            var survivor = survivor
+            survivor.last = LogID(term: lastTerm, index: 1)
+            let group = MultiThreadedEventLoopGroup.singleton
+            let connection = try await RPCConnection.connect(
+                to: addresses[1], tls: TLSContext(lab.files(1), keptLists: []), purpose: .peer, on: group,
+                timeout: .seconds(60))
+            return try await PreVoteInquiry(of: survivor, on: connection, timeout: .seconds(60)).run(2, on: group.any())
+        }
+        try await lab.run(2, listen: addresses[1], members: members) { second in
+            try await eventually("it would vote") { try await !ask(lastTerm: 1000).hasLeader }
+            let term = second.status.currentTerm
+            #expect(try await ask(lastTerm: 1000).end == .notNewer)
+            #expect(try await ask(lastTerm: 0).end == .newer)
+            #expect(second.status.currentTerm == term)
+            try await lab.run(1, listen: addresses[0], members: members) { _ in
+                try await eventually("it has a leader") { try await ask(lastTerm: 1000).hasLeader }
+            }
+        }
     }
 
     @Test("A drill stops nobody, even at the address of a member")

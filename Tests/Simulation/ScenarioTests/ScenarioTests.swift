@@ -80,6 +80,7 @@ struct ScenarioTests {
             "fresh-by-newest-mark": swarm,
             "vote-in-one-copy": swarm,
             "recovery-of-any-member": swarm,
+            "recovery-asks-no-node": swarm,
             "leases-remembered": "texts have no clients of the key-value service; keyvalue runs",
             "witness-refuses-snapshot": "texts have no key-value machine; keyvalue runs",
             "told-witness-counts": swarm,

@@ -52,6 +52,9 @@ extension RaftNode {
     /// See ``PeerHooks/takesBack``.
     package func takesBack(_ peer: NodeID, token: UInt64) -> Bool { handle.takesBack(peer, token: token) }
 
+    /// See ``PeerHooks/report``.
+    package var reportForRecovery: OldMember { handle.reportForRecovery }
+
     /// Begins an election at once, if the cluster has never had one.
     package func campaignFirst() { mailbox.post(.local(.campaign)) }
 

@@ -34,6 +34,7 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     private let peers: any PeerMemory
     private let forwards: ForwardReceiver?
+    private let gate: ServingGate?
     /// Nil on a host, which decides that for all its replicas.
     private let joinsDrill: Bool?
     private let ownElectionTimeout: Duration
@@ -43,8 +44,11 @@ final class NodeHandle: PeerReceiver, Sendable {
 
     /// - Parameter forwards: Handles writes that other members forward; nil if nothing does.
     init(
-        settings: Configuration, mailbox: MessageQueue<Message>, peers: any PeerMemory, forwards: ForwardReceiver? = nil
+        settings: Configuration, mailbox: MessageQueue<Message>, peers: any PeerMemory,
+        forwards: ForwardReceiver? = nil,
+        gate: ServingGate? = nil
     ) {
+        self.gate = gate
         self.mailbox = mailbox
         self.forwards = forwards
         joinsDrill = settings.environment.share == nil ? settings.joinsDrill : nil
@@ -407,7 +411,19 @@ final class NodeHandle: PeerReceiver, Sendable {
 
 extension NodeHandle {
     var peerHooks: PeerHooks? {
-        PeerHooks(standing: standing(of:), takesBack: takesBack, generation: { self.generation }, meet: meet(_:of:))
+        PeerHooks(
+            standing: standing(of:), takesBack: takesBack, generation: { self.generation }, meet: meet(_:of:),
+            report: { self.reportForRecovery })
+    }
+
+    var reportForRecovery: OldMember {
+        let now = mailbox.loop.now
+        return published.withLock { own in
+            // A learner remembers its leader for ever, so only a recent contact counts.
+            let timeout = own.configuration?.policy.timing?.electionTimeout.lowerBound ?? ownElectionTimeout
+            let hearsLeader = own.leader != nil && own.lastLeaderContact.map { now - $0 < timeout } == true
+            return OldMember(own.status, own.hello, hearsLeader: hearsLeader, isOutvoted: gate?.isOutvoted == true)
+        }
     }
 
     func takesBack(_ peer: NodeID, token: UInt64) -> Bool {

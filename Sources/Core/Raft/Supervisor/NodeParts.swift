@@ -39,7 +39,8 @@ final class NodeParts: Sendable {
             settings: settings, mailbox: mailbox, peers: peers,
             forwards: ForwardReceiver(
                 settings: settings, mailbox: mailbox, applier: applier, deadlines: deadlines, refusal: refusesForwarded,
-                logger: logger, note: log))
+                logger: logger, note: log),
+            gate: applier.gate)
         self.handle = handle
         writer = LogWriter(
             loop: loop, disk: loops.disk, store: stores.log, mailbox: mailbox, hooks: settings.environment.hooks,

@@ -13,16 +13,20 @@ public struct PeerHooks: Sendable {
     package let generation: @Sendable () -> ClusterGeneration
     /// Tells the node the generation of a peer whose certificate names this cluster and that peer.
     package let meet: @Sendable (_ peer: NodeID, ClusterGeneration) -> Void
+    /// What the node tells a member that is about to recover the cluster.
+    package let report: (@Sendable () -> OldMember)?
 
     package init(
         standing: @escaping @Sendable (NodeID) -> PeerStanding,
         takesBack: @escaping @Sendable (_ peer: NodeID, _ token: UInt64) -> Bool,
         generation: @escaping @Sendable () -> ClusterGeneration,
-        meet: @escaping @Sendable (_ peer: NodeID, ClusterGeneration) -> Void
+        meet: @escaping @Sendable (_ peer: NodeID, ClusterGeneration) -> Void,
+        report: (@Sendable () -> OldMember)? = nil
     ) {
         self.standing = standing
         self.takesBack = takesBack
         self.generation = generation
         self.meet = meet
+        self.report = report
     }
 }

@@ -89,13 +89,16 @@ package struct HostBackup: Sendable {
     /// - Parameters:
     ///   - id: a random number.
     ///   - index: orders the backups in a folder.
-    package static func manifest(id: UInt64, index: LogIndex, generation: UInt64, by host: NodeID) throws(RaftError)
+    package static func manifest(
+        id: UInt64, index: LogIndex, generation: UInt64, service: UInt64? = nil, by host: NodeID
+    ) throws(RaftError)
         -> SnapshotManifest
     {
         let last = LogID(term: 1, index: index)
         return SnapshotManifest(
             id: SnapshotID(builder: mark, number: id), last: last,
-            configuration: try ClusterConfiguration(voters: [.init(id: host, address: "host:1")]),
+            configuration: try ClusterConfiguration(
+                voterSets: [[host]], members: [.init(id: host, address: "host:1")], historyID: service),
             configurationID: last,
             bootstrap: generation, byteCount: 0, checksum: SnapshotChecksum.of([]))
     }

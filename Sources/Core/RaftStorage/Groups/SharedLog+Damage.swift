@@ -15,6 +15,11 @@ extension SharedLog {
         )
     }
 
+    /// The last entry that a replica is known to have had, if it has lost records. Its header ends before the first of them.
+    package func endBeforeDamage(of replica: Incarnation) -> LogID? {
+        index.withLock { $0.isDamaged(replica) ? $0.replicas[replica]?.header?.last : nil }
+    }
+
     /// Purges the lost entries of a replica that does not run, if a verified snapshot covers them. Otherwise marks the
     /// replica as damaged; its intact entries stay until it is replaced.
     ///

@@ -67,11 +67,23 @@ final class FilledLog: LogStore {
     }
 
     /// Returns the longest log that can be put together.
-    static func longest(of source: SalvagedDirectory, from others: [SalvagedDirectory]) throws(RaftError) -> FilledLog {
+    ///
+    /// - Parameter orPrefix: whether the log may end before a gap that no copy fills.
+    static func longest(
+        of source: SalvagedDirectory, from others: [SalvagedDirectory], orPrefix: Bool = false
+    ) throws(RaftError) -> FilledLog {
+        let last = source.ends.last ?? .zero
         for end in source.ends.dropLast() {
             if let log = try? FilledLog(of: source, through: end, from: others) { return log }
         }
-        return try FilledLog(of: source, through: source.ends.last ?? .zero, from: others)
+        do throws(RaftError) { return try FilledLog(of: source, through: last, from: others) } catch {
+            guard orPrefix else { throw error }
+            let earlier = source.runs.map(\.shape.last) + source.snapshots.map(\.manifest.last)
+            for end in earlier.sorted(by: >) where end < last && end != .zero {
+                if let log = try? FilledLog(of: source, through: end, from: others) { return log }
+            }
+            throw error
+        }
     }
 
     func read(from first: LogIndex, through last: LogIndex, maximumBytes: Int) throws -> EntryBatch {

@@ -6,12 +6,8 @@ package import Raft
 /// directory is marked, so that no node starts on it again. Only then does the new one become a data directory, so there
 /// are never two. After a crash, call ``finish(data:into:fileSystem:)``, and recover again if that returns false.
 ///
-/// Sessions continue if the survivor knew them, and no session id is reused. Without another member's directory,
-/// accepting a loss recovers even if the end of the log, or the file `vote` or `peers`, is damaged. Damage in the
-/// middle of the log needs another copy.
-///
-/// **A recovery through the public interface always supersedes the old cluster.** For a drill, use `raft recover apply
-/// --drill`.
+/// Sessions continue if the survivor knew them, and no session id is reused. The caller asks the old members, and passes
+/// their answers to `RecoveryPlan.check(against:)`, before it applies the recovery.
 package final class OfflineRecovery: Sendable {
     package let plan: RecoveryPlan
     package let succession: Succession?
@@ -40,7 +36,7 @@ package final class OfflineRecovery: Sendable {
             Succession(supersedesSource: true), using: &generator)
     }
 
-    /// - Parameter acceptsLoss: whether a damaged directory is used although no other is compared.
+    /// - Parameter acceptsLoss: see `RecoveryRule`.
     package convenience init(
         data: String, comparing others: [String], address: String?, acceptsLoss: Bool,
         succession: Succession = Succession(supersedesSource: true),
@@ -55,11 +51,13 @@ package final class OfflineRecovery: Sendable {
 
     /// - Parameter gap: how many indices the new log skips after the end of the old one.
     package convenience init(
-        data: String, comparing others: [String] = [], gap: UInt64, succession: Succession? = nil,
+        data: String, comparing others: [String] = [], gap: UInt64, acceptsLoss: Bool = false,
+        succession: Succession? = nil,
         fileSystem: any StorageFileSystem, using generator: inout some RandomNumberGenerator
     ) throws(RaftError) {
         try self.init(
-            .open(data, comparing: others, fileSystem: fileSystem), address: nil, gap: gap, succession,
+            .open(data, comparing: others, acceptsLoss: acceptsLoss, fileSystem: fileSystem), address: nil, gap: gap,
+            succession,
             using: &generator)
     }
 
@@ -72,7 +70,7 @@ package final class OfflineRecovery: Sendable {
             of: survivor, comparing: sources.others, address: address,
             incarnation: Incarnation(rawValue: .random(in: 1...UInt64.max, using: &generator)),
             mark: .random(in: 1...UInt64.max, using: &generator), gap: gap,
-            canStart: !sources.damaged.contains(survivor.node), damaged: sources.damaged, foreign: sources.foreign,
+            condition: sources.condition, foreign: sources.foreign,
             succession: succession)
         self.succession = succession
         self.sources = sources

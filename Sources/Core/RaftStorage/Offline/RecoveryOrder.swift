@@ -94,12 +94,13 @@ package struct RecoveryOrder {
 
     /// Carries out the recovery, or finishes an interrupted one, and removes the order.
     ///
-    /// - Parameter check: returns the check of the replay, given the survivor's mark.
+    /// - Parameters:
+    ///   - check: returns the check of the replay, given the survivor's mark.
+    ///   - ask: returns the answers of the old members. They may have come back since the order was written.
     package func carryOut<Machine: StateMachine>(
-        settings: Configuration, check: (ReplayMark) -> ReplayCheck? = { _ in nil }, machine: () -> sending Machine
-    )
-        throws(RaftError)
-    {
+        settings: Configuration, check: (ReplayMark) -> ReplayCheck? = { _ in nil },
+        ask: (Survivor) async throws(RaftError) -> [OldMember], machine: () -> sending Machine
+    ) async throws(RaftError) {
         let isFinished = try OfflineRecovery.finish(
             data: source, into: directory, isDrill: succession.isDrill, wasEmpty: true, fileSystem: fileSystem)
         if !isFinished {
@@ -113,6 +114,13 @@ package struct RecoveryOrder {
                 throw RaftError(
                     .wrongDirectory,
                     "\(path) recovers node \(survivor.node) of cluster \(survivor.cluster), and this is node \(settings.id) of \(settings.cluster)"
+                )
+            }
+            let answers = succession.isDrill ? [] : try await ask(survivor)
+            do throws(RaftError) { try recovery.plan.check(against: answers) } catch {
+                throw RaftError(
+                    error.code,
+                    "\(error.message). Nothing was changed. To change the options, repeat `raft recover apply`; to give the recovery up, remove \(path) and start on \(source)"
                 )
             }
             var settings = settings

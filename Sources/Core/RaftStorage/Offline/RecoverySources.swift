@@ -4,13 +4,11 @@ internal import Raft
 struct RecoverySources: Sendable {
     let source: OfflineDirectory
     private(set) var others: [Survivor] = []
-    /// The members that damage keeps from starting.
-    private(set) var damaged: Set<NodeID> = []
+    private(set) var condition = RecoveryPlan.Condition()
     /// The members whose intact parts show another generation than that of the source.
     private(set) var foreign: Set<NodeID> = []
     /// What the operator should know about damage.
     private(set) var notes: [String] = []
-    private var isEndDamaged = false
     private let compared: [OfflineLog]
     /// An ``OfflineDirectory`` releases its lock when it is dropped.
     private var whole: [OfflineDirectory] = []
@@ -33,7 +31,8 @@ struct RecoverySources: Sendable {
         // The end of a generation matters more than any damage in it.
         if !isDrill { try checkHasNotEnded(withoutTrailingSlashes(data), fileSystem) }
         for path in [data] + paths { try checkNothingIsSetAside(in: path, fileSystem) }
-        var sources = try read(data, paths, acceptsLoss: acceptsLoss, fileSystem)
+        var sources = try read(data, paths, fileSystem)
+        sources.condition.acceptsLoss = acceptsLoss
         do throws(RaftError) {
             // This time under the lock. Another member may know of an end that the source has missed.
             for path in isDrill ? [] : sources.pathsOfGeneration { try checkHasNotEnded(path, fileSystem) }
@@ -49,8 +48,11 @@ struct RecoverySources: Sendable {
                 .invalidConfiguration,
                 "recovery refused: node \(survivor.node) is a witness and holds no data; recover from another member")
         }
-        for log in [sources.source.log] + sources.compared where isSetAside(log.path) {
-            sources.damaged.insert(log.identity.node)
+        for log in [sources.source.log] + sources.compared {
+            if isSetAside(log.path) { sources.condition.damaged.insert(log.identity.node) }
+            if ServingMarks(in: log.path, fileSystem: fileSystem).doubtAboutSnapshots != nil {
+                sources.condition.outvoted.insert(log.identity.node)
+            }
         }
         return sources
     }
@@ -69,7 +71,7 @@ struct RecoverySources: Sendable {
     }
 
     private static func read(
-        _ data: String, _ paths: [String], acceptsLoss: Bool, _ fileSystem: any StorageFileSystem
+        _ data: String, _ paths: [String], _ fileSystem: any StorageFileSystem
     ) throws(RaftError) -> RecoverySources {
         if let refusal = ServingMarks(in: data, fileSystem: fileSystem).doubtAboutSnapshots {
             guard !paths.isEmpty else { throw refusal }
@@ -80,18 +82,15 @@ struct RecoverySources: Sendable {
         }
         do throws(RaftError) { return try RecoverySources(whole: data, paths, fileSystem) } catch {
             guard error.code == .corrupt else { throw error }
-            guard paths.isEmpty, !acceptsLoss else { return try RecoverySources(damaged: data, paths, fileSystem) }
-            var advice = "To fill the gap from other members, name their directories with --compare"
-            if let alone = try? RecoverySources(damaged: data, [], fileSystem) {
-                // Alone, only damage that has provably cost nothing is passed.
-                if alone.damaged.isEmpty || (isSetAside(data) && !alone.isEndDamaged) { return alone }
-                advice +=
-                    ". If there are none, --accept-loss recovers the entries through \(alone.source.survivor.last)"
-                alone.close()
+            let finding = error.finding
+            do throws(RaftError) { return try RecoverySources(damaged: data, paths, fileSystem) } catch {
+                guard paths.isEmpty, error.code == .corrupt else { throw error }
+                throw RaftError(.corrupt, "\(finding). \(fillAdvice), or restore a backup")
             }
-            throw RaftError(.corrupt, "\(error.finding). \(advice)")
         }
     }
+
+    private static let fillAdvice = "To fill the gap from other members, name their directories with --compare"
 
     /// Whether this is the data of an incarnation that has ended, on which no node starts again.
     private static func isSetAside(_ path: String) -> Bool {
@@ -131,16 +130,24 @@ struct RecoverySources: Sendable {
         let own = try SalvagedDirectory(data, fileSystem: fileSystem)
         var copies: [SalvagedDirectory] = []
         for path in paths { copies.append(try SalvagedDirectory(path, fileSystem: fileSystem)) }
-        let filled = try FilledLog.longest(of: own, from: copies)
+        let filled = try FilledLog.longest(of: own, from: copies, orPrefix: !own.isOutvoted)
         source = try OfflineDirectory(own, filled)
         compared = copies.map(\.log)
-        (notes, isEndDamaged) = (filled.borrowed, own.isEndDamaged)
+        notes = filled.borrowed
+        let kept = filled.recovered.last
+        if kept < own.last {
+            condition.ownLoss =
+                "the log of node \(own.node) reaches \(own.last), but is damaged after \(kept). \(Self.fillAdvice)"
+        } else if own.isEndDamaged {
+            condition.ownLoss =
+                "the end of the log of node \(own.node) is damaged, and it may have held more than \(kept)"
+        }
         if own.isOutvoted { notes.append("node \(own.node) was outvoted, so its snapshots are not used") }
         for copy in [own] + copies {
             // What a recovery from that member would reach, so that the plan never names one that has less.
             let reached = copy.ends.count > 1 ? try? FilledLog.longest(of: copy, from: [own] + copies) : nil
             let (identity, last) = (copy.log.identity, reached?.recovered.last ?? copy.last)
-            if !copy.canStart { damaged.insert(copy.node) }
+            if !copy.canStart { condition.damaged.insert(copy.node) }
             if copy.isEndDamaged {
                 notes.append(
                     "the log of node \(copy.node) is unreadable after \(last); acknowledged writes there may be lost")

@@ -1283,7 +1283,7 @@ struct  Raft__Admin__V1__ChangeGroupsRequest
   ProtobufCMessage base;
   /*
    * 1 create, 2 move, 3 delete, 4 delete by force, 5 drain this host, 6 end its drain, 7 recover on this host,
-   * 8 discard its replica, 9 forget another host, 10 retire a host.
+   * 8 discard its replica, 9 forget another host, 10 retire a host, 11 recover on this host and accept a loss.
    */
   uint32_t kind;
   char *group;

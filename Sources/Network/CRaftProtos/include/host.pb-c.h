@@ -369,10 +369,19 @@ struct  Raft__Host__V1__Memory
    * The host is asking the others about a recovery of its own.
    */
   protobuf_c_boolean is_recovering;
+  /*
+   * The replica's state differs from that of most members.
+   */
+  protobuf_c_boolean is_outvoted;
+  /*
+   * The last entry that the replica had before it lost records; index 0 if it has lost none.
+   */
+  uint64_t damaged_term;
+  uint64_t damaged_index;
 };
 #define RAFT__HOST__V1__MEMORY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__host__v1__memory__descriptor) \
-    , 0, 0, {0,NULL}, 0,NULL, 0 }
+    , 0, 0, {0,NULL}, 0,NULL, 0, 0, 0, 0 }
 
 
 /*

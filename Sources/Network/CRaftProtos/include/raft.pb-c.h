@@ -18,6 +18,7 @@ PROTOBUF_C__BEGIN_DECLS
 typedef struct Raft__Peer__V1__Hello Raft__Peer__V1__Hello;
 typedef struct Raft__Peer__V1__Generation Raft__Peer__V1__Generation;
 typedef struct Raft__Peer__V1__HelloRefusal Raft__Peer__V1__HelloRefusal;
+typedef struct Raft__Peer__V1__MemberReport Raft__Peer__V1__MemberReport;
 typedef struct Raft__Peer__V1__Revocations Raft__Peer__V1__Revocations;
 typedef struct Raft__Peer__V1__VoteRequest Raft__Peer__V1__VoteRequest;
 typedef struct Raft__Peer__V1__VoteReply Raft__Peer__V1__VoteReply;
@@ -187,6 +188,44 @@ struct  Raft__Peer__V1__HelloRefusal
 #define RAFT__PEER__V1__HELLO_REFUSAL__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__hello_refusal__descriptor) \
     , 0, 0, NULL, 0, 0 }
+
+
+/*
+ * What a node tells a member that is about to recover the cluster.
+ */
+struct  Raft__Peer__V1__MemberReport
+{
+  ProtobufCMessage base;
+  /*
+   * The incarnation with which it takes part in elections; 0 if it has stopped.
+   */
+  uint64_t voter;
+  /*
+   * As Generation.id; meaningless unless has_generation.
+   */
+  uint64_t generation;
+  protobuf_c_boolean has_generation;
+  /*
+   * The last entry of its log; meaningless if is_rejoining.
+   */
+  uint64_t last_term;
+  uint64_t last_index;
+  /*
+   * Whether it has set data aside that may hold more than its log.
+   */
+  protobuf_c_boolean is_rejoining;
+  /*
+   * Whether it leads, or has heard a leader within the election timeout.
+   */
+  protobuf_c_boolean has_leader;
+  /*
+   * Why a recovery cannot simply use its data: 0 it can, 1 a witness, 2 damaged, 3 outvoted, 4 removed.
+   */
+  uint32_t defect;
+};
+#define RAFT__PEER__V1__MEMBER_REPORT__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__member_report__descriptor) \
+    , 0, 0, 0, 0, 0, 0, 0, 0 }
 
 
 /*
@@ -877,6 +916,25 @@ Raft__Peer__V1__HelloRefusal *
 void   raft__peer__v1__hello_refusal__free_unpacked
                      (Raft__Peer__V1__HelloRefusal *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Peer__V1__MemberReport methods */
+void   raft__peer__v1__member_report__init
+                     (Raft__Peer__V1__MemberReport         *message);
+size_t raft__peer__v1__member_report__get_packed_size
+                     (const Raft__Peer__V1__MemberReport   *message);
+size_t raft__peer__v1__member_report__pack
+                     (const Raft__Peer__V1__MemberReport   *message,
+                      uint8_t             *out);
+size_t raft__peer__v1__member_report__pack_to_buffer
+                     (const Raft__Peer__V1__MemberReport   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Peer__V1__MemberReport *
+       raft__peer__v1__member_report__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__peer__v1__member_report__free_unpacked
+                     (Raft__Peer__V1__MemberReport *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Peer__V1__Revocations methods */
 void   raft__peer__v1__revocations__init
                      (Raft__Peer__V1__Revocations         *message);
@@ -1252,6 +1310,9 @@ typedef void (*Raft__Peer__V1__Generation_Closure)
 typedef void (*Raft__Peer__V1__HelloRefusal_Closure)
                  (const Raft__Peer__V1__HelloRefusal *message,
                   void *closure_data);
+typedef void (*Raft__Peer__V1__MemberReport_Closure)
+                 (const Raft__Peer__V1__MemberReport *message,
+                  void *closure_data);
 typedef void (*Raft__Peer__V1__Revocations_Closure)
                  (const Raft__Peer__V1__Revocations *message,
                   void *closure_data);
@@ -1326,6 +1387,7 @@ extern const ProtobufCEnumDescriptor    raft__peer__v1__forward_outcome__descrip
 extern const ProtobufCMessageDescriptor raft__peer__v1__hello__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__generation__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__hello_refusal__descriptor;
+extern const ProtobufCMessageDescriptor raft__peer__v1__member_report__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__revocations__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__peer__v1__vote_reply__descriptor;

@@ -12,6 +12,7 @@ package enum PeerMethods {
     package static let takeBack = Method(id: 4, name: "raft.peer.v1.Peer/TakeBack", purpose: .peer, roles: [.peer])
     package static let revocations = Method(
         id: 10, name: "raft.peer.v1.Peer/Revocations", purpose: .peer, roles: [.peer])
+    package static let report = Method(id: 11, name: "raft.peer.v1.Peer/Report", purpose: .peer, roles: [.peer])
 
     package static let all: [MethodDeclaration] = [
         .init(method: hello, kind: .unary, request: "raft.peer.v1.Hello", response: "raft.peer.v1.Hello"),
@@ -26,5 +27,6 @@ package enum PeerMethods {
         .init(
             method: revocations, kind: .unary, request: "raft.peer.v1.Revocations", response: "raft.peer.v1.Revocations"
         ),
+        .init(method: report, kind: .unary, request: "raft.Empty", response: "raft.peer.v1.MemberReport"),
     ]
 }

@@ -62,6 +62,7 @@ enum PeerService {
             })
         guard purpose == PeerMethods.forwardToLeader.purpose else { return table }
         let hooks = receiver.peerHooks
+        if let report = hooks?.report { table.register(PeerMethods.report) { $0.respond(report().encoded) } }
         table.add(
             PeerMethods.forwardToLeader,
             .connected { call, connection in

@@ -40,7 +40,7 @@ package final class GroupCollector<Machine: StateMachine>: BackupSource {
         manifest = try HostBackup.manifest(
             id: id,
             index: last.map { min($0, indexes.upperBound.previous).next } ?? indexes.lowerBound,
-            generation: generation.id, by: service.host.id)
+            generation: generation.id, service: service.backupOwner, by: service.host.id)
     }
 
     package func next() throws -> [UInt8]? {

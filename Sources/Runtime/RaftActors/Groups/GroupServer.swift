@@ -277,7 +277,7 @@ extension GroupHost {
         case .forget(let host): forget(host: host, within: timeout, call)
         case .retire(let host): retire(host: host, within: timeout, call)
         case .discard(let name): discard(name, within: timeout, call)
-        case .recover(let name): recover(name, within: timeout, call)
+        case .recover(let name, let acceptsLoss): recover(name, acceptsLoss: acceptsLoss, within: timeout, call)
         case .drain(let isWanted): drain(isWanted, within: timeout, call)
         }
     }

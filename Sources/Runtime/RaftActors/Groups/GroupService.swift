@@ -103,7 +103,8 @@ final class GroupService<Engine: ServingEngine>: Sendable {
             case .discard(let name): "discard this host's replica of group \(name)"
             case .forget(let host): "forget host \(host)"
             case .retire(let host): "retire host \(host)"
-            case .recover(let name): "recover group \(name) from this host's replica"
+            case .recover(let name, let acceptsLoss):
+                "recover group \(name) from this host's replica\(acceptsLoss ? ", accepting a loss" : "")"
             }
         shared.audit.serve(call, .members, action) { [host] call in
             let made = HostCall { call.answer($0) { _ in [] } }

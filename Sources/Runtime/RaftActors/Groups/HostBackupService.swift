@@ -29,8 +29,13 @@ package final class HostBackupService<Machine: StateMachine>: BackupOrigin {
 
     package var generation: UInt64? { host.generation.id }
 
-    package func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool {
-        host.generation.backupIndexes.contains(index)
+    /// Every service that was never restored has generation 0, so its identity tells its backups from those of another.
+    var backupOwner: UInt64? { host.generation.id == 0 ? host.service : nil }
+
+    package func owner(of manifest: SnapshotManifest) -> UInt64? { manifest.configuration.historyID }
+
+    package func isCurrent(_ index: LogIndex, owner: UInt64?) -> Bool {
+        host.generation.backupIndexes.contains(index) && owner == backupOwner
     }
 
     package func prepare(_ done: @escaping @Sendable (@escaping BackupJob.Open) -> Void) {

@@ -199,6 +199,9 @@ enum HostCodec {
             memory.claimed = arena.bytes(report.claim.founding?.encoded ?? [])
             (memory.met, memory.n_met) = list(report.met.map(\.rawValue), in: arena)
             memory.is_recovering = report.isRecovering ? 1 : 0
+            memory.is_outvoted = report.isOutvoted ? 1 : 0
+            memory.damaged_term = report.endBeforeDamage?.term.rawValue ?? 0
+            memory.damaged_index = report.endBeforeDamage?.index.rawValue ?? 0
             body.memory = arena.one(memory)
         }
         return body
@@ -343,6 +346,10 @@ enum HostCodec {
             (report.claim.promised, report.claim.accepted) = (memory.promised, memory.accepted)
             report.claim.founding = try configuration(memory.claimed)
             report.isRecovering = memory.is_recovering != 0
+            report.isOutvoted = memory.is_outvoted != 0
+            if memory.damaged_index != 0 {
+                report.endBeforeDamage = LogID(term: Term(memory.damaged_term), index: LogIndex(memory.damaged_index))
+            }
             report.met = numbers(memory.met, memory.n_met).map { Incarnation(rawValue: $0) }
         }
         (report.isDamaged, report.wasDeleted) = (answer.is_damaged != 0, answer.was_deleted != 0)

@@ -97,10 +97,15 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     ///
     /// Acknowledged writes that only the lost hosts had are gone, and every entry of this replica counts as committed.
     ///
+    /// Pass `acceptsLoss` if this replica is damaged or outvoted, or if such a replica on another host has a newer log. Their
+    /// intact records are set aside.
+    ///
     /// - Throws: `RaftError.Code.invalidConfiguration` if the group has a leader, a majority answers, or another host that
     ///   answers holds more, or as much with a lower id.
-    public func recover(_ name: String, timeout: Duration = .seconds(300)) async throws(RaftError) {
-        try await make(.recover(name), timeout)
+    public func recover(_ name: String, acceptsLoss: Bool = false, timeout: Duration = .seconds(300))
+        async throws(RaftError)
+    {
+        try await make(.recover(name, acceptsLoss: acceptsLoss), timeout)
     }
 
     /// Hands all leaderships to other hosts, and keeps doing so until ``endDrain()`` or the next start.

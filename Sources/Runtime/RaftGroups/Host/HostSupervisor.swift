@@ -78,7 +78,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         case .create(let name, let hosts): operations.create(name, on: hosts, call)
         case .move(let name, let source, let target): operations.move(name, from: source, to: target, call)
         case .delete(let name, let force): operations.delete(name, force: force, call)
-        case .recover(let name): operations.recover(name, call)
+        case .recover(let name, let acceptsLoss): operations.recover(name, acceptsLoss: acceptsLoss, call)
         case .discard(let name): operations.discard(name, call)
         case .retire(let host): directory.send(.retire(host, call))
         case .forget(let host): directory.send(.forget(host, call))

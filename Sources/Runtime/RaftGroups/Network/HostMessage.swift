@@ -199,6 +199,10 @@ package struct GroupReport: Hashable, Sendable {
     package var stopReason: String?
     /// Whether it has stopped because its files are damaged, or are an old copy.
     package var isDamaged = false
+    /// The last entry that it had before it lost records; nil if it has lost none. ``last`` is before the first of them.
+    package var endBeforeDamage: LogID?
+    /// Whether its state differs from that of most members.
+    package var isOutvoted = false
     /// Of a leader: the members that answer, but do not catch up.
     package var stalled: [NodeID] = []
     /// Of a leader: changes as long as a snapshot gets on towards a learner.

@@ -4,22 +4,25 @@ internal import RaftStorage
 // Recovers a group from this host's replica, or discards that replica, if `RecoveryRules` allow it.
 
 extension GroupOperations {
-    func recover(_ name: String, _ call: HostCall) {
+    func recover(_ name: String, acceptsLoss: Bool, _ call: HostCall) {
         let asking = replicas[name]
         asking?.recoveryCount += 1
         connections.askAll(.inquire, name) { reports, failures in
             asking?.recoveryCount -= 1
-            switch recoveryRules(name, reports, silent: failures.keys.sorted()).decide() {
-            case .wait(let obstacle): context.retry(call, because: obstacle) { recover(name, call) }
+            var rules = recoveryRules(name, reports, silent: failures.keys.sorted())
+            rules.acceptsLoss = acceptsLoss
+            switch rules.decide() {
+            case .wait(let obstacle):
+                context.retry(call, because: obstacle) { recover(name, acceptsLoss: acceptsLoss, call) }
             case .refuse(let error): call.end(.failure(error))
             case .alreadyRecovered: awaitLeader(name, call)
-            case .recover(let others):
+            case .recover(let condition):
                 let recovered: ReplicaManager<Machine>.Changed = { failure in
                     if let failure { return call.end(.failure(failure)) }
                     awaitLeader(name, call)
                 }
                 // The rules refuse a host that has no replica.
-                if let replica = replicas[name] { replicas.send(.recover(replica, comparing: others, done: recovered)) }
+                if let replica = replicas[name] { replicas.send(.recover(replica, condition, done: recovered)) }
             }
         }
     }
@@ -30,7 +33,7 @@ extension GroupOperations {
             $0.isReachable && $0.beat?.waitsToRejoin != true
         }
         return RecoveryRules(
-            name: name, cluster: context.cluster(ofGroup: name), id: id, own: own, reports: reports,
+            name: name, id: id, own: own, reports: reports,
             busyHosts: busy.map(\.id), isSettled: !replicas.isChanging(name) && phase.isStarted && !phase.isStopping,
             isOutdated: memory[isOutdated: own.incarnation])
     }

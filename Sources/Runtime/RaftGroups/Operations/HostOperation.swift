@@ -5,7 +5,7 @@ enum HostOperation: Sendable {
     case create(String, on: [NodeID])
     case move(String, from: NodeID, to: NodeID)
     case delete(String, force: Bool)
-    case recover(String)
+    case recover(String, acceptsLoss: Bool)
     case discard(String)
     case retire(NodeID)
     case forget(NodeID)
@@ -17,7 +17,7 @@ enum HostOperation: Sendable {
         case .create(let name, _): "creating group \(name)"
         case .move(let name, let source, let target): "moving group \(name) from host \(source) to \(target)"
         case .delete(let name, _): "deleting group \(name)"
-        case .recover(let name): "recovering group \(name)"
+        case .recover(let name, _): "recovering group \(name)"
         case .discard(let name): "discarding the replica of group \(name)"
         case .retire(let other): "retiring host \(other)"
         case .forget(let other): "forgetting host \(other)"
@@ -40,7 +40,7 @@ enum HostOperation: Sendable {
             let text =
                 "group \(name) cannot be deleted, because the ids of its actors could never be used again; if it has lost its majority, run `raft group recover`"
             return RaftError(.invalidConfiguration, text)
-        case .move(let name, _, _), .recover(let name), .discard(let name): return FoundingRules.fault(ofName: name)
+        case .move(let name, _, _), .recover(let name, _), .discard(let name): return FoundingRules.fault(ofName: name)
         case .retire, .forget, .drain, .awaitLayout: return nil
         }
     }

@@ -6,13 +6,12 @@ internal import RaftStorage
 
 extension ReplicaManager {
     /// Stops the replica, and starts its successor, or the replica itself if the recovery is refused or fails.
-    func recover(_ old: Replica<Machine>, comparing others: [Survivor], _ done: @escaping Changed) {
+    func recover(_ old: Replica<Machine>, _ condition: RecoveryPlan.Condition, _ done: @escaping Changed) {
         let name = old.name
         let address = connections.beat.address
         let incarnation = Incarnation(rawValue: context.drawID())
         let newGeneration = context.drawID()
         let oldGeneration = report(name).generation
-        let isRunning = stopReason(of: name) == nil
         beginChange(of: name)
         let failed = callback { [self] (failure: RaftError) in
             published.failures.withLock { $0[name] = nil }
@@ -26,10 +25,15 @@ extension ReplicaManager {
                     machine: { try factory.makeMachine(name) },
                     makePlan: { survivor, storedGeneration in
                         try RecoveryPlan(
-                            of: survivor, comparing: others, address: address, incarnation: incarnation,
+                            of: survivor, address: address, incarnation: incarnation,
                             mark: newGeneration, gap: hooks.recoveryGap, parent: oldGeneration ?? storedGeneration,
-                            canStart: isRunning)
+                            condition: condition, group: name)
                     })
+                if let loss = condition.ownLoss {
+                    let path = try log.setAside(
+                        old.incarnation, cluster: template.cluster, reason: "recovered: \(loss)")
+                    logger.warning("set aside in \(path): \(loss)")
+                }
                 hooks.onRecovery?(plan)
                 write(plan, replacing: old, done)
             } catch {

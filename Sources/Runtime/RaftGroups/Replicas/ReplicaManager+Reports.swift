@@ -11,6 +11,7 @@ extension ReplicaManager {
         report.generation = replica.node?.clusterGenerationID
         report.stopReason = failure?.message
         report.isDamaged = failure?.code == .corrupt
+        report.isOutvoted = replica.node?.gate.isOutvoted == true
         report.isRecovering = replica.recoveryCount > 0
         report.isStarting = report.stopReason == nil && replica.node?.withStatus { $0.role == .stopped } != false
         replica.node?.withStatus { status in
@@ -31,6 +32,7 @@ extension ReplicaManager {
         let configurations = stored.configurations.compactMap { try? ClusterConfiguration(decoding: $0.payload) }
         let first = replica.founding ?? (stored.configurations.first?.id.index == 1 ? configurations.first : nil)
         report.last = stored.last
+        report.endBeforeDamage = log.endBeforeDamage(of: replica.incarnation)
         report.generation = report.generation ?? first?.bootstrapID ?? memory[generationOf: replica.incarnation]
         report.configuration = report.configuration ?? configurations.last
         return report

@@ -24,7 +24,7 @@ actor ReplicaManager<Machine: StateMachine>: HostActor {
 
         case begin(Replica<Machine>, done: Changed)
         case end(String, ReplicaEnd, done: Changed? = nil)
-        case recover(Replica<Machine>, comparing: [Survivor], done: Changed)
+        case recover(Replica<Machine>, RecoveryPlan.Condition, done: Changed)
         /// Runs a request after the current change of a name.
         case postpone(String, request: @Sendable () -> Void)
 
@@ -78,7 +78,7 @@ actor ReplicaManager<Machine: StateMachine>: HostActor {
         case .releaseAll: releaseAll()
         case .begin(let replica, let done): begin(replica, done)
         case .end(let name, let manner, let done): end(name, manner, done)
-        case .recover(let replica, let others, let done): recover(replica, comparing: others, done)
+        case .recover(let replica, let condition, let done): recover(replica, condition, done)
         case .postpone(let name, let request): changes[name]?.append(request)
         case .setMove(let name, let move):
             memory[move: name] = move

@@ -55,14 +55,6 @@ enum EndingRules {
         return lineages.max { $0.count < $1.count } ?? []
     }
 
-    /// The stopped replica with the longest log, if a recovery from `one` would leave entries of it behind.
-    static func stoppedReplica(holdingMoreThan one: Reports.Element, in reports: Reports) -> Reports.Element? {
-        reports.filter { host, other in
-            host != one.host && other.stopReason != nil && other.last > one.report.last
-                && Set([other.generation, one.report.generation].compactMap { $0 }).count <= 1
-        }.max { $0.report.last < $1.report.last }
-    }
-
     /// A host that leads by its own word, and preferably also by the word of others.
     static func leader(in reports: Reports) -> Reports.Element? {
         living(in: reports).filter { $0.host == $0.report.leader }.max { a, b in

@@ -2,11 +2,11 @@ internal import Raft
 
 /// Decides whether a host may continue a group from its own replica, by what the other hosts answer.
 ///
-/// Two hosts that reach each other must never both recover a group, and no recovery may leave behind a replica that holds
-/// more. `RecoveryPlan` makes the last comparison with the running replicas, once this host's own has stopped.
+/// `RecoveryRule` judges the replicas, as for single nodes, and does so again once this host's own has stopped. In addition,
+/// two hosts that reach each other must never both recover a group.
 struct RecoveryRules {
-    enum Decision: Equatable {
-        case recover(comparing: [Survivor])
+    enum Decision {
+        case recover(RecoveryPlan.Condition)
         /// This host is the only voter.
         case alreadyRecovered
         case wait(because: String)
@@ -14,7 +14,6 @@ struct RecoveryRules {
     }
 
     var name: String
-    var cluster: String
     /// The host that is asked to recover.
     var id: NodeID
     var own: GroupReport
@@ -25,6 +24,7 @@ struct RecoveryRules {
     var isSettled = true
     /// See ``HostMemory/subscript(isOutdated:)``.
     var isOutdated = false
+    var acceptsLoss = false
 
     func decide() -> Decision {
         // It may be busy with its own recovery.
@@ -42,22 +42,18 @@ struct RecoveryRules {
         if evidence?.by.report.knowledge == .deleted || own.configuration?.hasEnded == true {
             return .refuse(FoundingRules.deleted(name))
         }
-        if let leader = reports.first(where: { $0.host == $0.report.leader })?.host {
-            return refuse("host \(leader) leads group \(name)")
-        }
         if let other = evidence?.by.host {
             return refuse("group \(name) was recovered on host \(other)")
         }
-        if let (host, better) = EndingRules.stoppedReplica(holdingMoreThan: (id, own), in: reports) {
-            return refuse(
-                "host \(host) holds more of group \(name): its log ends at \(better.last), that of host \(id) at \(own.last). Its replica has stopped: restart that host, or recover there. To go on without it, set it aside with `raft group delete \(name) --on \(host)`"
-            )
+        let condition = self.condition
+        // Those that would be asked to recover instead.
+        let sound = condition.answers.filter { $0.voter != nil && $0.defect == nil }
+        if own.isOutvoted, let other = sound.first {
+            return refuse("the state of group \(name) on host \(id) is outvoted; recover on host \(other.node)")
         }
-        let others = survivors
+        do throws(RaftError) { try rule(condition).check() } catch { return .refuse(error) }
         // Of the hosts with the longest log, only the one with the lowest id may recover.
-        if let equal = others.first(where: { $0.last == own.last && $0.node < id }),
-            !others.contains(where: { $0.last > own.last })
-        {
+        if let equal = sound.first(where: { $0.last == own.last && $0.node < id }) {
             return refuse(
                 "host \(equal.node) holds as much of group \(name), and has a lower id; if a majority is lost, recover there"
             )
@@ -67,19 +63,51 @@ struct RecoveryRules {
             if rival < id { return refuse("group \(name) is being recovered on host \(rival)") }
             return .wait(because: "host \(rival) recovers it too")
         }
-        return .recover(comparing: others)
+        return .recover(condition)
     }
 
-    /// The other running replicas of the same generation.
-    private var survivors: [Survivor] {
-        reports.compactMap { host, report in
-            guard host != id, report.stopReason == nil, let configuration = report.configuration,
-                own.generation == nil || report.generation == own.generation
-            else { return nil }
-            return Survivor(
-                cluster: cluster, node: host, incarnation: report.incarnation, hardState: HardState(),
-                last: report.last, snapshot: nil, configuration: configuration, configurationID: .zero)
+    private var condition: RecoveryPlan.Condition {
+        var condition = RecoveryPlan.Condition()
+        condition.answers = reports.compactMap { host, report in host == id ? nil : member(host, report) }
+        condition.damaged = own.stopReason == nil ? [] : [id]
+        condition.acceptsLoss = acceptsLoss
+        if let end = own.endBeforeDamage {
+            condition.ownLoss =
+                "the log of group \(name) on host \(id) has reached at least \(end), but has lost records to damage"
+        } else if own.isOutvoted {
+            condition.ownLoss = "the state of group \(name) on host \(id) differs from that of most members"
         }
+        return condition
+    }
+
+    private func rule(_ condition: RecoveryPlan.Condition) -> RecoveryRule {
+        var rule = RecoveryRule(
+            from: id, through: own.last, configuration: own.configuration, generation: own.generation)
+        rule.voter = own.stopReason == nil ? own.incarnation : nil
+        rule.ownLoss = condition.ownLoss
+        rule.others = condition.answers
+        rule.acceptsLoss = acceptsLoss
+        rule.group = name
+        return rule
+    }
+
+    /// Nil if the host has nothing of this group. Another group of its name counts only if it has a leader.
+    private func member(_ host: NodeID, _ report: GroupReport) -> OldMember? {
+        let leads = report.leader == host
+        let isSameGroup = Set([report.generation, own.generation].compactMap(\.self)).count <= 1
+        guard report.hasData, isSameGroup || leads else { return nil }
+        var member = OldMember(host, end: .at(report.endBeforeDamage ?? report.last))
+        member.voter = report.stopReason == nil ? report.incarnation : nil
+        member.generation = report.generation
+        member.hasLeader = leads
+        if report.isDamaged {
+            member.defect = .damaged
+        } else if report.isOutvoted {
+            member.defect = .outvoted
+        } else if report.configuration?.isRemoved(host, report.incarnation) == true {
+            member.defect = .removed
+        }
+        return member
     }
 
     private func refuse(_ reason: String) -> Decision {

@@ -101,11 +101,14 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
         }
         if let order = try RecoveryOrder(for: settings.directory) {
             logger.notice("recovering from \(order.source), as \(order.path) says")
-            try order.carryOut(
+            try await order.carryOut(
                 settings: settings.node,
                 check: {
                     ReplayCheck(earlier: $0, build: Release.build ?? "", fingerprint: StateFingerprint.of) { _ in }
-                }, machine: machine)
+                },
+                ask: { [settings] survivor throws(RaftError) in try await settings.askOldMembers(of: survivor, logger)
+                },
+                machine: machine)
         }
         let server = try await NodeServer.open(settings, Rejoiner(settings, logger: logger), logger: logger)
         if !Machine.makesSnapshots {

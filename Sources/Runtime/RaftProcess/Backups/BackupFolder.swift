@@ -9,6 +9,8 @@ internal import RaftStorage
 ///     prod-20261220T153715Z.snapshot.node-2.tmp  incomplete
 ///     prod-20261220T153715Z-812-9350.snapshot.enc  encrypted; the name has its last entry and its size
 ///
+/// An encrypted backup also names its owner, if it has one, in 16 hexadecimal digits before the last entry.
+///
 /// Calls block, for as long as the folder's file system does.
 package struct BackupFolder: Sendable {
     /// How far a backup has come, as the end of its name.
@@ -28,12 +30,12 @@ package struct BackupFolder: Sendable {
         /// The last entry that it includes.
         package let index: LogIndex
         let stage: Stage
-        /// Nil unless it was read from the file.
-        var generation: UInt64?
+        /// See ``BackupOrigin/owner(of:)``. Nil also for an encrypted backup of 0.8.0.
+        var owner: UInt64?
 
         func moved(to stage: Stage) -> Backup {
             let name = String(name.dropLast(self.stage.rawValue.count)) + stage.rawValue
-            return Backup(name: name, time: time, index: index, stage: stage)
+            return Backup(name: name, time: time, index: index, stage: stage, owner: owner)
         }
     }
 
@@ -45,7 +47,9 @@ package struct BackupFolder: Sendable {
     /// The command that encrypts backups.
     var encryption: [String]?
     var upload: BackupUpload?
-    /// See ``BackupOrigin/isCurrent(_:generation:)``.
+    /// See ``BackupOrigin/owner(of:)``.
+    var owner: @Sendable (SnapshotManifest) -> UInt64? = { _ in nil }
+    /// See ``BackupOrigin/isCurrent(_:owner:)``.
     var isCurrent: @Sendable (Backup) -> Bool = { _ in true }
     var revocations: @Sendable () -> BackupRevocations = { BackupRevocations() }
 
@@ -53,6 +57,7 @@ package struct BackupFolder: Sendable {
     /// data may be on the same one.
     private static let reserve: UInt64 = 1 << 30
     private static let suffix = Stage.plain.rawValue
+    private static let ownerDigitCount = 16
     private var ownSuffix: String { "\(Self.suffix).node-\(node)" }
 
     /// The complete backups, from the oldest state to the newest, and the problems of those that are damaged.
@@ -84,20 +89,22 @@ package struct BackupFolder: Sendable {
         if let time = time(in: name) {
             let manifest = try SavedSnapshot(path + "/" + name, fileSystem: fileSystem).manifest
             return Backup(
-                name: name, time: time, index: manifest.last.index, stage: .plain, generation: manifest.bootstrap)
+                name: name, time: time, index: manifest.last.index, stage: .plain, owner: self.owner(manifest))
         }
         guard let stage = Stage.allCases.first(where: { name.hasSuffix($0.rawValue) }), stage != .plain else {
             return nil
         }
         var parts = name.dropLast(stage.rawValue.count).split(separator: "-", omittingEmptySubsequences: false)
-        guard let size = parts.popLast().flatMap({ Int($0) }), let index = parts.popLast().flatMap({ UInt64($0) }),
-            let time = time(in: parts.joined(separator: "-") + Self.suffix)
+        guard let size = parts.popLast().flatMap({ Int($0) }), let index = parts.popLast().flatMap({ UInt64($0) })
         else { return nil }
+        let owner = parts.last.flatMap { $0.count == Self.ownerDigitCount ? UInt64($0, radix: 16) : nil }
+        if owner != nil { parts.removeLast() }
+        guard let time = time(in: parts.joined(separator: "-") + Self.suffix) else { return nil }
         let file = try fileSystem.open(path + "/" + name, .read)
         defer { file.close() }
         let found = try file.size()
         guard found == size else { throw RaftError(.corrupt, "\(file.path) has \(found) of \(size) bytes") }
-        return Backup(name: name, time: time, index: LogIndex(index), stage: stage)
+        return Backup(name: name, time: time, index: LogIndex(index), stage: stage, owner: owner)
     }
 
     /// Whether a backup is encrypted and uploaded, as far as this member must do that.
@@ -118,11 +125,13 @@ package struct BackupFolder: Sendable {
         try checkSpace(for: snapshot.manifest.byteCount)
         var (name, stage, named) = (Self.name(cluster, time), Stage.plain, time)
         let (unverified, index) = ("\(path)/\(name).node-\(node)", snapshot.manifest.last.index)
+        let owner = self.owner(snapshot.manifest)
         do {
             if let encryption {
                 let size = try encrypt(snapshot, at: time, with: encryption, to: unverified, progress)
                 stage = upload == nil ? .encrypted : .unsent
-                name = "\(name.dropLast(Self.suffix.count))-\(index.rawValue)-\(size)\(stage.rawValue)"
+                name =
+                    "\(name.dropLast(Self.suffix.count))\(Self.part(of: owner))-\(index.rawValue)-\(size)\(stage.rawValue)"
             } else {
                 try Self.save(
                     snapshot, to: unverified, replacing: true, label: BackupLabel(time: time, cluster: cluster),
@@ -143,8 +152,7 @@ package struct BackupFolder: Sendable {
             try? removeIncomplete()
             throw RaftError(error, or: .storage)
         }
-        let generation = stage == .plain ? snapshot.manifest.bootstrap : nil
-        return Backup(name: name, time: named, index: index, stage: stage, generation: generation)
+        return Backup(name: name, time: named, index: index, stage: stage, owner: owner)
     }
 
     /// Writes a plain backup to any path, and reads it back from the disk.
@@ -210,8 +218,8 @@ package struct BackupFolder: Sendable {
 
     /// Removes all complete backups but the newest ones. Call it only after the newest one was verified.
     ///
-    /// - Parameter new: always stays. Backups of later entries, which a cluster that was bootstrapped anew may find, are counted
-    ///   separately: this one may never reach their indexes, and they may be all that is left of that one.
+    /// - Parameter new: always stays. Backups of later entries, which a cluster finds if all its members went back to old copies,
+    ///   are counted separately: it may never reach their indexes.
     func prune(keeping count: Int, and new: Backup? = nil) throws(RaftError) {
         let all = try removable()
         let end = new.flatMap { new in all.firstIndex { $0.index > new.index } } ?? all.count
@@ -242,6 +250,12 @@ package struct BackupFolder: Sendable {
         func two(_ number: Int32) -> String { (number < 10 ? "0" : "") + "\(number)" }
         let date = "\(parts.tm_year + 1900)\(two(parts.tm_mon + 1))\(two(parts.tm_mday))"
         return "\(cluster)-\(date)T\(two(parts.tm_hour))\(two(parts.tm_min))\(two(parts.tm_sec))Z\(suffix)"
+    }
+
+    private static func part(of owner: UInt64?) -> String {
+        guard let owner else { return "" }
+        let digits = String(owner, radix: 16)
+        return "-" + String(repeating: "0", count: ownerDigitCount - digits.count) + digits
     }
 
     /// The time in the name of a backup of this cluster; nil for any other name.

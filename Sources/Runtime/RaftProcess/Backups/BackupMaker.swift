@@ -45,9 +45,9 @@ final class BackupMaker: Sendable {
     ) {
         self.settings = settings
         var folder = folder
-        (folder.encryption, folder.isCurrent) = (
-            settings.encrypt, { origin.isCurrent($0.index, generation: $0.generation) }
-        )
+        folder.encryption = settings.encrypt
+        folder.owner = { origin.owner(of: $0) }
+        folder.isCurrent = { origin.isCurrent($0.index, owner: $0.owner) }
         if let upload = settings.upload, let fetch = settings.fetch {
             folder.upload = BackupUpload(upload: upload, fetch: fetch)
         }

@@ -5,11 +5,11 @@ package import RaftProtocol
 package protocol BackupOrigin: Sendable {
     /// The id of the running generation; nil while the store is empty.
     var generation: UInt64? { get }
-    /// Whether a backup is of the running generation. No other is counted or removed: it may be one of the cluster that
-    /// really serves.
-    ///
-    /// - Parameter generation: nil if the file is encrypted.
-    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool
+    /// Tells the cluster that has made a backup from others of its name; nil if the index does that.
+    func owner(of manifest: SnapshotManifest) -> UInt64?
+    /// Whether a backup is of the running cluster. No other is counted or removed: it may be one of the cluster that really
+    /// serves, or all that is left of a lost one.
+    func isCurrent(_ index: LogIndex, owner: UInt64?) -> Bool
     /// Reports to whoever gives the turns. The result says whether this member is to begin a backup.
     func requestTurn(
         _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void)

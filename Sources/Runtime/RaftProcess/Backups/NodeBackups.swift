@@ -14,19 +14,22 @@ struct NodeBackups<Machine: StateMachine>: BackupOrigin {
     /// How long a member may need to apply what the leader has committed.
     private static var patience: Duration { .seconds(600) }
 
-    /// Generations begin at random in a range of 2^42 entries. No member is further behind than the first of these distances,
-    /// and no backup that is still kept is further back than the second.
-    private static var reach: (ahead: UInt64, back: UInt64) { (1 << 30, 1 << 36) }
-
     var generation: UInt64? { node?.clusterGenerationID }
 
-    func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool {
-        if let generation { return generation == self.generation }
-        guard let status = node?.status else { return false }
-        let (index, last) = (index.rawValue, status.last.index.rawValue)
-        guard IndexGap.isBefore(status.last.index) else { return !IndexGap.isBefore(LogIndex(index)) }
-        return index >= status.configuration?.generationStart?.index.rawValue ?? last - Self.reach.back
-            && index <= last + Self.reach.ahead
+    func owner(of manifest: SnapshotManifest) -> UInt64? {
+        Self.owner(manifest.configuration, generation: manifest.bootstrap, member: manifest.id.builder)
+    }
+
+    func isCurrent(_ index: LogIndex, owner: UInt64?) -> Bool {
+        guard let status = node?.status, let configuration = status.configuration else { return false }
+        return owner == Self.owner(configuration, generation: generation, member: status.incarnation)
+    }
+
+    /// Clusters that are bootstrapped with the same members have the same generation, but not the same history. One that has
+    /// never had a second member has no history id, so the incarnation of its member stands in.
+    private static func owner(_ configuration: ClusterConfiguration, generation: UInt64?, member: Incarnation) -> UInt64
+    {
+        (configuration.historyID ?? member.rawValue) &+ (generation ?? 0)
     }
 
     func requestTurn(

@@ -29,11 +29,17 @@ package struct GenerationGuard: Sendable {
                 "there is no data in \(path), but host \(id) has had data there; mount its disk. If the data is lost, start without bootstrap, or restore a backup. To begin a new, empty service, remove \(started.path) on each host"
             )
         }
-        // The backups of an empty service would push out those of the lost one.
+        try checkHasNoBackups()
+    }
+
+    /// Refuses a bootstrap beside backups of this cluster's name. They show that it has run, and that it needs a restore.
+    func checkHasNoBackups() throws(RaftError) {
         guard let backup = settings.backup, let name = backup.findBackup(of: settings.node.cluster) else { return }
+        let (whole, member) = settings.kind == .host ? ("service", "host") : ("cluster", "node")
+        let join = settings.usesFlags ? "with --join" : "as one that joins"
         throw RaftError(
             .wrongDirectory,
-            "there is no data in \(path), but the service has run before: there is a backup \(backup.directory)/\(name). If other hosts have the data, start without bootstrap; otherwise restore a backup. To begin a new, empty service, choose another folder for its backups"
+            "there is no data in \(settings.directory), but the \(whole) has run before: there is a backup \(backup.directory)/\(name). If other \(member)s have the data, start this one \(join); otherwise restore a backup. To begin a new, empty \(whole), choose another folder for its backups"
         )
     }
 

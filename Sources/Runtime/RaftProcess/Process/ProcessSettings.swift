@@ -131,6 +131,17 @@ package struct ProcessSettings: Sendable {
         return PeerRoutes(tls, peers: peers, isSeparate: !peerListener.acceptsMembersOnBoth)
     }
 
+    /// Asks the old members before a recovery, with this node's certificates.
+    package func askOldMembers(of survivor: Survivor, _ logger: Logger) async throws(RaftError) -> [OldMember] {
+        let routes = try self.routes(try loadCertificates(logger), logger)
+        let resources = ProcessResources()
+        let answers = await OldMembers(of: survivor, on: resources.loops.nodeLoop.eventLoop).ask(routes)
+        await resources.close()
+        // The questions of a cancelled task end like those to silent members.
+        guard !Task.isCancelled else { throw RaftError(.cancelled, "node \(node.id) was stopped before its recovery") }
+        return answers
+    }
+
     /// Checks that this node and the others can call each other, so that a rolling restart stops at its first node.
     ///
     /// - Parameter areGiven: false for those in the log, whose earlier addresses the members still try.

@@ -73,6 +73,7 @@ package final class SharedServices: Sendable {
         let mode = try start.directoryMode()
         let founders = mode == .create ? start.initialMembers : nil
         try settings.backup?.validate()
+        if founders != nil { try GenerationGuard(settings).checkHasNoBackups() }
         if let path = settings.audit { try LineFile.check(path, of: AuditLog.contents) }
         var routes = try settings.routes(tls, logger)
         if let addresses = settings.kind == .host ? settings.hosts : founders?.addresses {

@@ -367,18 +367,22 @@ package final class SimulatedNode: @unchecked Sendable {
     /// Recovers a new cluster from this node's disk alone (``RecoveryPlan``). The node must be down. It restarts as a
     /// new incarnation, with the checker of the new cluster.
     ///
-    /// - Parameter others: Other nodes whose data is available.
+    /// - Parameters:
+    ///   - others: Other nodes whose data is available.
+    ///   - running: The nodes that answer when they are asked.
     package func recover(
-        comparing others: [SimulatedNode] = [], supersedes: Bool = false,
+        comparing others: [SimulatedNode] = [], asking running: [SimulatedNode] = [], acceptsLoss: Bool = false,
+        supersedes: Bool = false,
         by checker: (RecoveryPlan) throws -> SafetyChecker
     ) throws {
         var random = randomness(4)
         let copies = try others.map { try copyData(of: $0) }
         // The gap is small, because the checker has a record for every index.
         let recovery = try OfflineRecovery(
-            data: path, comparing: copies, gap: 10_000,
+            data: path, comparing: copies, gap: 10_000, acceptsLoss: acceptsLoss,
             succession: supersedes ? Succession(supersedesSource: true) : nil, fileSystem: fileSystem, using: &random)
         defer { recovery.close() }
+        try recovery.plan.check(against: running.compactMap { $0.storeNode?.reportForRecovery })
         let next = try checker(recovery.plan)
         try recovery.apply(into: path + "-recovered", settings: settings) {
             SimulatedStore(onApply: { next.tookOver($0, at: $1, state: $2) }, onRestore: { _, _, _ in })

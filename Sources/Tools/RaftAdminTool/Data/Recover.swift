@@ -1,3 +1,4 @@
+internal import NIOPosix
 internal import RaftStorage
 
 struct Recover<Server: ServerData>: ParsableCommand {
@@ -7,11 +8,14 @@ struct Recover<Server: ServerData>: ParsableCommand {
             abstract: "Recover from the permanent loss of a quorum, with the data of one member.",
             discussion: """
                 Unsafe. Use it only if a majority of the voters is lost for ever: acknowledged writes that only the lost members \
-                had are gone. The commands work on the data directories of stopped nodes.
+                had are gone. The commands work on the data directory of a stopped node.
+
+                They first ask the old members, and refuse if one has a leader or a newer log, or if a majority is left. For that \
+                they use the node's certificate: that of RAFT_CERT, RAFT_KEY and RAFT_CA, or else that of /etc/raft/raft.env. \
+                A drill asks nobody.
                 """,
             subcommands: [RecoverPlan<Server>.self, RecoverApply<Server>.self])
     }
-
 }
 
 /// The options of both commands.
@@ -20,14 +24,17 @@ struct RecoverOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "The data directory of another surviving member; may be given more than once. The recovery is refused if one of them has a newer log. They fill the gaps that damage has left.",
+            "The data directory of another member that cannot run; may be given more than once. It stands in for that member's answer, and fills the gaps that damage has left.",
             valueName: "dir"))
     var compare: [String] = []
 
     @Option(help: ArgumentHelp("The new address of the node. Default: its old address.", valueName: "host:port"))
     var address: String?
 
-    @Flag(help: "Without --compare, recover what is intact even if the end of the log is damaged.")
+    @Flag(
+        help:
+            "Recover although damage has cost records of this log, or a witness or a damaged or outvoted member has a newer one."
+    )
     var acceptLoss = false
 
     @Flag(
@@ -59,9 +66,35 @@ struct RecoverOptions: ParsableArguments {
             throw Failure(error)
         }
     }
+
+    /// Asks the old members, and returns what to show if they allow the recovery.
+    func review(_ recovery: OfflineRecovery, isKeyValue: Bool) async throws(Failure) -> RecoverView {
+        var view = RecoverView(plan: recovery.plan, data: data, damage: recovery.damageNotes, isDrill: drill)
+        if !drill { view.answers = try await ask(for: recovery.plan.survivor, isKeyValue: isKeyValue) }
+        do throws(RaftError) { view.losses = try recovery.plan.check(against: view.answers ?? []) } catch {
+            throw Failure(error)
+        }
+        return view
+    }
+
+    /// Returns nil if only the program can ask. It does so in any case, when it starts.
+    private func ask(for survivor: Survivor, isKeyValue: Bool) async throws(Failure) -> [OldMember]? {
+        let members = OldMembers(of: survivor, on: MultiThreadedEventLoopGroup.singleton)
+        do throws(RaftError) {
+            return await members.ask(try SurvivorCertificates().load(for: survivor.cluster))
+        } catch {
+            guard isKeyValue else { return nil }
+            let listening = await members.listening()
+            guard !listening.isEmpty else { return [] }
+            throw Failure(
+                .refused,
+                "recovery refused: the nodes \(listening) may still run, and cannot be asked: \(error.message). Set RAFT_CERT, RAFT_KEY and RAFT_CA to the files of node \(survivor.node), as for `raft serve`"
+            )
+        }
+    }
 }
 
-struct RecoverPlan<Server: ServerData>: ParsableCommand {
+struct RecoverPlan<Server: ServerData>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "plan",
@@ -78,11 +111,11 @@ struct RecoverPlan<Server: ServerData>: ParsableCommand {
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
     var output = OutputFormat.table
 
-    func run() throws {
-        let recovery = try options.load(isKeyValue: Server.isKeyValue(directory: options.data))
+    func run() async throws {
+        let isKeyValue = Server.isKeyValue(directory: options.data)
+        let recovery = try options.load(isKeyValue: isKeyValue)
         defer { recovery.close() }
-        let view = RecoverView(
-            plan: recovery.plan, data: options.data, damage: recovery.damageNotes, isDrill: options.drill)
+        let view = try await options.review(recovery, isKeyValue: isKeyValue)
         switch output {
         case .table: try Console.out(view.text)
         case .json: try Console.out(view.json.text + "\n")
@@ -90,7 +123,7 @@ struct RecoverPlan<Server: ServerData>: ParsableCommand {
     }
 }
 
-struct RecoverApply<Server: ServerData>: ParsableCommand {
+struct RecoverApply<Server: ServerData>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "apply",
@@ -102,7 +135,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
                 certificate, and add the other nodes with --join and empty data directories.
 
                 For a program with its own state machine, only that program can apply the log. The command then writes the file \
-                DIR.recover beside the new directory, and the program does the rest when it is started on DIR.
+                DIR.recover beside the new directory, and the program does the rest when it is started on DIR. It asks \
+                the old members again.
 
                 \(Failure.exitCodeHelp)
                 """)
@@ -115,7 +149,7 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
 
     @Flag(help: "Do not ask for confirmation.") var yes = false
 
-    func run() throws {
+    func run() async throws {
         let isFinished: Bool
         do throws(RaftError) {
             isFinished = try OfflineRecovery.finish(data: options.data, into: into, isDrill: options.drill)
@@ -130,9 +164,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         let isKeyValue = Server.isKeyValue(directory: options.data)
         let recovery = try options.load(isKeyValue: isKeyValue)
         defer { recovery.close() }
-        let (plan, options) = (recovery.plan, options)
-        try Console.out(
-            RecoverView(plan: plan, data: options.data, damage: recovery.damageNotes, isDrill: options.drill).text)
+        let plan = recovery.plan
+        try Console.out(try await options.review(recovery, isKeyValue: isKeyValue).text)
         if options.drill, options.address == nil {
             Console.error(
                 "the drill keeps this member's address, where clients of production would reach it; give it another with --address"
@@ -142,6 +175,8 @@ struct RecoverApply<Server: ServerData>: ParsableCommand {
         guard isKeyValue else {
             return try order(recovery)
         }
+        // The operator may have taken long, and members may have come back.
+        if !yes { _ = try await options.review(recovery, isKeyValue: isKeyValue) }
         let progress = ProgressLine()
         do throws(RaftError) {
             // The old directory names the new one, and that is read in any working directory.

@@ -4,6 +4,10 @@ struct RecoverView {
     let data: String
     var damage: [String] = []
     var isDrill = false
+    /// Nil if nobody was asked.
+    var answers: [OldMember]?
+    /// The losses that the operator has accepted.
+    var losses: [String] = []
 
     private var survivor: Survivor { plan.survivor }
 
@@ -24,7 +28,9 @@ struct RecoverView {
             ("committed", committed),
         ]
         for other in plan.others { rows.append(("compared", "node \(other.node): its log ends at \(other.last)")) }
+        rows += asked.map { ("asked", $0) }
         rows += damage.map { ("damage", $0) }
+        rows += losses.map { ("accepted loss", $0) }
         rows += [
             ("old members", "\(survivor.configuration), entry \(survivor.configurationID)"),
             ("new members", "\(plan.configuration), entry \(plan.id)"),
@@ -42,6 +48,22 @@ struct RecoverView {
         let ended = (Succession.isDrill(plan.mark) ? [] : lost) + ["node \(survivor.node) in \(data)"]
         if !isDrill { rows.append(("never start again", "\(ended.joined(separator: ", ")), on their old data")) }
         return Table(rows: rows.map { [$0, $1] }).text(color: false)
+    }
+
+    private var asked: [String] {
+        guard let answers else {
+            return [isDrill ? "nobody, in a drill" : "nobody yet; the program asks when it starts"]
+        }
+        let lines = answers.map { member in
+            member.last.map { "node \(member.node): its log ends at \($0)" } ?? "node \(member.node): it runs"
+        }
+        return silent.isEmpty ? lines : lines + ["nodes \(silent): no answer, so they count as lost"]
+    }
+
+    private var silent: [NodeID] {
+        guard let answers else { return [] }
+        let heard = answers.map(\.node) + plan.others.map(\.node) + [survivor.node]
+        return survivor.configuration.members.map(\.id).filter { !heard.contains($0) }
     }
 
     private var committed: String {
@@ -77,6 +99,8 @@ struct RecoverView {
             .init("copies", .number(UInt64(survivor.configuration.policy.durableZones))),
             .init("newCopies", .number(UInt64(plan.configuration.policy.durableZones))),
             .init("damage", .array(damage.map { .string($0) })),
+            .init("acceptedLosses", .array(losses.map { .string($0) })),
+            .init("silent", .array(silent.map { .number($0.rawValue) })),
             .init(
                 "lost",
                 .array(

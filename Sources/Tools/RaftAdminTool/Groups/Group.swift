@@ -224,6 +224,11 @@ struct GroupRecover: AsyncParsableCommand {
         help: ArgumentHelp("In place of a name and --on: all hosts that are lost, such as 2,3.", valueName: "ids"),
         transform: { try HostsArgument(parsing: $0) })
     var lost: HostsArgument?
+    @Flag(
+        help:
+            "Recover although this replica is damaged or outvoted, or such a replica has a newer log. Their intact records are set aside."
+    )
+    var acceptLoss = false
     @OptionGroup var options: ClientOptions
 
     func validate() throws {
@@ -233,7 +238,9 @@ struct GroupRecover: AsyncParsableCommand {
     }
 
     func run() async throws {
-        if let lost { return try await ServiceRecovery(lost: lost.ids, options: options).run() }
+        if let lost {
+            return try await ServiceRecovery(lost: lost.ids, acceptsLoss: acceptLoss, options: options).run()
+        }
         guard let name, let on else { return }
         let table = await look()
         if let leader = table?.leader(of: name, cutOffFrom: on.id) {
@@ -243,7 +250,7 @@ struct GroupRecover: AsyncParsableCommand {
             )
         }
         try await Group.make(
-            .recover(name), at: on.id, options,
+            .recover(name, acceptsLoss: acceptLoss), at: on.id, options,
             "host \(on.id) is the only voter of group \(name); add each other one with `raft group move \(name) --from ID --to ID`"
         )
     }

@@ -9,6 +9,7 @@ struct ServiceRecovery {
     }
 
     let lost: [NodeID]
+    let acceptsLoss: Bool
     let options: ClientOptions
 
     func run() async throws {
@@ -22,7 +23,8 @@ struct ServiceRecovery {
                     guard let endpoint = table.endpoint(of: host) else {
                         throw RaftClientError(.unavailable, "host \(host) did not answer")
                     }
-                    try await client.change(.recover(step.name), at: endpoint, timeout: timeout)
+                    try await client.change(
+                        .recover(step.name, acceptsLoss: acceptsLoss), at: endpoint, timeout: timeout)
                 }
                 return "recovered on host \(host)"
             }

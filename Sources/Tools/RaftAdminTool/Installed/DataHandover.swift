@@ -6,7 +6,7 @@ internal import RaftPlatform
     internal import Foundation
 #endif
 
-/// A synchronous command that writes to the data directories of stopped nodes, if only their lock files.
+/// A command that writes to the data directories of stopped nodes, if only their lock files.
 protocol OpensData {
     var directories: (existing: [String], new: String?) { get }
 }
@@ -33,11 +33,15 @@ package struct DataHandover {
     private var new: (path: String, top: String, owner: FileOwner?)?
     private var hadIdentity = false
 
-    static func run(_ command: inout any ParsableCommand) throws {
+    @concurrent static func run(_ command: inout any ParsableCommand) async throws {
         let handover = (command as? any OpensData).flatMap { DataHandover($0.directories) }
         var hasSucceeded = false
         defer { for note in handover?.finish(hasSucceeded: hasSucceeded) ?? [] { Console.error(note) } }
-        try command.run()
+        if var asynchronous = command as? any AsyncParsableCommand {
+            try await asynchronous.run()
+        } else {
+            try command.run()
+        }
         hasSucceeded = true
     }
 

@@ -56,23 +56,23 @@ extension Simulation {
         let data = atHand.filter { !$0.settings.environment.isWitness }
         guard !data.isEmpty else { return nil }
         var choice = Int(random.next() % UInt64(data.count))
-        var compared = atHand
-        for _ in atHand {
+        var acceptsLoss = false
+        for _ in 0...atHand.count {
             let node = data[choice]
-            let others = compared.filter { $0 !== node }
+            let others = atHand.filter { $0 !== node }
             do {
-                try recover(node, comparing: others)
+                try recover(node, comparing: others, acceptsLoss: acceptsLoss)
                 return (node, lost)
             } catch let violation as Violation {
                 throw violation
             } catch let error as RaftError where error.code == .invalidConfiguration {
                 say("\(error.message)")
                 guard let longer = error.cause as? LongerLog else { return nil }
-                if !longer.isWitness, let better = data.firstIndex(where: { $0.id == longer.node }) {
+                if longer.isUsable, let better = data.firstIndex(where: { $0.id == longer.node }) {
                     choice = better
-                } else if compared.count > data.count, longer.isWitness {
+                } else if !longer.isUsable {
                     // The operator accepts that the entries are lost which only the witness knows of.
-                    compared = data
+                    acceptsLoss = true
                 } else {
                     return nil
                 }
@@ -83,11 +83,12 @@ extension Simulation {
         return nil
     }
 
-    private func recover(_ node: SimulatedNode, comparing others: [SimulatedNode]) throws {
+    private func recover(_ node: SimulatedNode, comparing others: [SimulatedNode], acceptsLoss: Bool) throws {
         let old = checker
-        let held = others.compactMap { old.mirrors[$0.id]?.ids.last }.max() ?? .zero
+        let kept = others.filter { !acceptsLoss || !$0.settings.environment.isWitness }
+        let held = kept.compactMap { old.mirrors[$0.id]?.ids.last }.max() ?? .zero
         let lost = nodes.map(\.id).filter { $0 != node.id }
-        try node.recover(comparing: others, supersedes: supersedes) { plan in
+        try node.recover(comparing: others, acceptsLoss: acceptsLoss, supersedes: supersedes) { plan in
             // I7: the recovery loses no entry that one of the available directories holds.
             guard held <= plan.survivor.last else {
                 throw Violation(

@@ -49,6 +49,7 @@ extension Simulation {
         try shrink(core)
         if guest == nil { try tryPlaces(core) }
         try checkHistory()
+        if guest == nil { try recoverBesideMajority(core) }
     }
 
     /// Ends a run in which no cluster could continue. Only lost data is an excuse: no change that a leader has accepted may

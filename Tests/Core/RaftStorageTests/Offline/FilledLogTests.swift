@@ -61,8 +61,10 @@ struct FilledLogTests {
             try prepare(node)
             try disk.damage(entry(index), in: "/\(node)")
         }
-        #expect(error(.corrupt) { try recover(comparing: []) }?.message.contains("--compare") == true)
-        #expect(try recover(comparing: ["/2", "/3"]).contains { $0.contains("come from node") })
+        #expect(error(.invalidConfiguration) { try recover(comparing: []) }?.message.contains("--compare") == true)
+        // After damage in the last frame, nobody can tell what followed.
+        let notes = try recover(comparing: ["/2", "/3"], acceptsLoss: indexes[0] > 26)
+        #expect(notes.contains { $0.contains("come from node") })
     }
 
     @Test("A damaged snapshot, a missing segment and a missing vote are filled too", arguments: [false, true])
@@ -71,7 +73,8 @@ struct FilledLogTests {
         try prepare(2, purges: fromSnapshot)
         disk.damage(try disk.snapshotFile(in: "/1"), at: 50)
         for name in ["vote", "log/0000000000000002.segment"] { disk.setContents(of: "/1/" + name, to: nil) }
-        try recover(comparing: ["/2"])
+        // Without the file `vote`, a lost last segment would not be noticed.
+        try recover(comparing: ["/2"], acceptsLoss: true)
     }
 
     @Test("Entries of two terms are joined only if some copy shows that one follows the other")
@@ -80,7 +83,8 @@ struct FilledLogTests {
             try prepare(node)
             try disk.damage(entry(index), in: "/\(node)")
         }
-        _ = error(.corrupt) { try recover(comparing: ["/2"]) }
+        let refusal = error(.invalidConfiguration) { try recover(comparing: ["/2"]) }
+        #expect(refusal?.message.contains("is damaged after") == true)
     }
 
     @Test("The snapshot of an outvoted member fills nothing")
@@ -129,7 +133,9 @@ struct FilledLogTests {
         try prepare(2, term: 1)
         try prepare(3, history: 2)
         try disk.damage(entry(14), in: "/1")
-        #expect(error(.corrupt) { try recover(comparing: ["/2", "/3"]) }?.message.contains("entry 14@2") == true)
+        let refusal = error(.invalidConfiguration) { try recover(comparing: ["/2"]) }
+        #expect(refusal != nil && refusal?.message.contains("through 31") == false)
+        _ = error(.invalidConfiguration) { try recover(comparing: ["/3"]) }
     }
 
     @Test("Recovery is refused if the undamaged members are a majority, or one holds more")
@@ -146,8 +152,28 @@ struct FilledLogTests {
     func damagedEnd() throws {
         try prepare(1)
         try disk.damage(entry(31), in: "/1")
-        #expect(error(.corrupt) { try recover(comparing: []) }?.message.contains("--accept-loss") == true)
+        #expect(error(.invalidConfiguration) { try recover(comparing: []) }?.message.contains("--accept-loss") == true)
         #expect(try recover(comparing: [], acceptsLoss: true, through: 30).contains { $0.contains("may be lost") })
+    }
+
+    @Test("Another directory does not excuse a damaged end")
+    func damagedEnds() throws {
+        for node in [1, 2] as [NodeID] {
+            try prepare(node)
+            try disk.damage(entry(31), in: "/\(node)")
+        }
+        let refusal = error(.invalidConfiguration) { try recover(comparing: ["/2"]) }
+        #expect(refusal?.message.contains("--accept-loss") == true)
+        try recover(comparing: ["/2"], acceptsLoss: true, through: 30)
+    }
+
+    @Test("A sole survivor with a gap keeps the entries before it, if the loss is accepted")
+    func gap() throws {
+        try prepare(1)
+        try disk.damage(entry(14), in: "/1")
+        let refusal = error(.invalidConfiguration) { try recover(comparing: []) }
+        #expect(refusal?.message.contains("recovers the entries through 13@2") == true)
+        try recover(comparing: [], acceptsLoss: true, through: 13)
     }
 
     @Test("The log of an outvoted member continues another member's snapshot")

@@ -374,7 +374,7 @@ struct OfflineRecoveryTests {
 
         disk.damage(firstSegment, at: 2000)
         let damaged = #expect(throws: RaftError.self) { try Self.recovery(disk) }
-        #expect(damaged?.code == .corrupt)
+        #expect(damaged?.message.contains("--compare") == true)
     }
 
     @Test("Recovery is refused for a damaged snapshot or a newer format")

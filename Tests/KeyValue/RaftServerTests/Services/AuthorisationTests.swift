@@ -16,6 +16,7 @@ struct AuthorisationTests {
     /// confirmed here. (etcd served MemberList, Alarm and others without a check: CVE-2026-33413.)
     static let rules: [String: Set<Role>] = [
         "raft.peer.v1.Peer/Hello": [.peer], "raft.peer.v1.Peer/Link": [.peer],
+        "raft.peer.v1.Peer/Report": [.peer],
         "raft.peer.v1.Peer/ForwardToLeader": [.peer], "raft.peer.v1.Peer/Revocations": [.peer],
         "raft.client.v1.KeyValue/Put": [.client], "raft.client.v1.KeyValue/Delete": [.client],
         "raft.client.v1.KeyValue/CompareAndSwap": [.client], "raft.client.v1.KeyValue/Get": [.client, .clientRead],

@@ -135,6 +135,18 @@ struct BackupFolderTests {
         #expect(try folder.contents().complete.map(\.index) == [1, 2, 12, 21, 22])
     }
 
+    @Test("An encrypted backup is removed only if its name says that it is this cluster's")
+    func owners() throws {
+        var own = folder
+        own.isCurrent = { $0.owner == 0x1F }
+        let parts = ["1", "00000000000000aa-2", "000000000000001f-3", "000000000000001f-4"]
+        let all = parts.map { "prod-20261220T153715Z-\($0)-1.snapshot.enc" }
+        for name in all { try Data([1]).write(to: URL(filePath: directory.file(name))) }
+        #expect(try own.contents().complete.map(\.owner) == [nil, 0xAA, 0x1F, 0x1F])
+        try own.prune(keeping: 1)
+        #expect(try names() == [all[0], all[1], all[3]].sorted())
+    }
+
     @Test("A damaged backup does not count, and is not removed")
     func damaged() throws {
         let old = try write(6, at: 1000)

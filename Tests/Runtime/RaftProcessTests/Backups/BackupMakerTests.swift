@@ -32,7 +32,8 @@ struct BackupMakerTests {
         }
 
         var generation: UInt64? { nil }
-        func isCurrent(_ index: LogIndex, generation: UInt64?) -> Bool { true }
+        func owner(of manifest: SnapshotManifest) -> UInt64? { nil }
+        func isCurrent(_ index: LogIndex, owner: UInt64?) -> Bool { true }
 
         func requestTurn(
             _ report: RequestBackupTurnRequest, _ done: @escaping @Sendable (Result<Bool, RaftError>) -> Void

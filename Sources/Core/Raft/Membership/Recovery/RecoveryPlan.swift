@@ -22,6 +22,8 @@ package struct RecoveryPlan: Hashable, Sendable {
     /// the survivor has seen.
     package let id: LogID
     package let configuration: ClusterConfiguration
+    /// The rule as it stands before any running member was asked.
+    private let rule: RecoveryRule
 
     /// - Parameters:
     ///   - survivor: The data to continue from.
@@ -44,18 +46,16 @@ package struct RecoveryPlan: Hashable, Sendable {
     /// - Parameters:
     ///   - gap: The number of indexes to skip; nil for the usual. A simulation uses a small gap, because it tracks each index.
     ///   - parent: The generation id of the old cluster, if the new one is to record it.
-    ///   - canStart: Whether the survivor could still serve in the old cluster.
-    ///   - damaged: Those of `others` that could not.
+    ///   - condition: What is wrong with the data of the survivor and of `others`.
     ///   - foreign: Those of `others` that are known to be of another generation, although damage may have cost its id.
     ///   - succession: For a single cluster, instead of `parent`.
+    ///   - group: The name of the group, on a host.
     package init(
         of survivor: Survivor, comparing others: [Survivor] = [], address: String? = nil, incarnation: Incarnation,
-        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, canStart: Bool = true, damaged: Set<NodeID> = [],
-        foreign: Set<NodeID> = [], succession: Succession? = nil
+        mark: UInt64, gap: UInt64?, parent: UInt64? = nil, condition: Condition = Condition(),
+        foreign: Set<NodeID> = [], succession: Succession? = nil, group: String? = nil
     ) throws(RaftError) {
-        func refuse(_ reason: String, _ cause: LongerLog? = nil) -> RaftError {
-            RaftError(.invalidConfiguration, "recovery refused: \(reason)", cause: cause)
-        }
+        func refuse(_ reason: String) -> RaftError { RaftError(.invalidConfiguration, "recovery refused: \(reason)") }
         func isForeign(_ other: Survivor) -> Bool {
             if let own = survivor.generation, let theirs = other.generation, own != theirs { return true }
             return foreign.contains(other.node)
@@ -74,42 +74,23 @@ package struct RecoveryPlan: Hashable, Sendable {
                 throw refuse("two of the directories belong to node \(other.node); give one directory per member")
             }
         }
-        let roles = survivor.configuration
-        guard !roles.isWitness(me) else {
+        let old = survivor.configuration
+        guard !old.isWitness(me) else {
             throw refuse("node \(me) is a witness and holds no data; recover from another member")
         }
-        if let witness = others.first(where: { roles.isWitness($0.node) && $0.isFurther(than: survivor) }) {
-            throw refuse(
-                "node \(witness.node), a witness, knows of entries through \(witness.last), but the log of node \(me) ends at \(survivor.last): acknowledged writes are only on a missing member. Bring it back; or accept their loss, and leave out the directory of the witness",
-                LongerLog(node: witness.node, isWitness: true)
-            )
-        }
-        if let furthest = others.filter({ !roles.isWitness($0.node) }).max(by: { $1.isFurther(than: $0) }),
-            furthest.isFurther(than: survivor)
-        {
-            throw refuse(
-                "node \(furthest.node) holds more: its log ends at \(furthest.last), that of node \(me) at \(survivor.last); recover from node \(furthest.node)",
-                LongerLog(node: furthest.node, isWitness: false)
-            )
-        }
-        let old = survivor.configuration
         guard !old.isRemoved(me, survivor.incarnation) else {
             throw refuse("node \(me) was removed from the cluster, which continued without it")
         }
-        // A drill runs on copies, beside a cluster that still has its quorum.
-        let needsLostQuorum = succession?.isDrill != true
-        if needsLostQuorum, canStart, old.isSoleVoter(me) {
-            throw refuse("node \(me) is the only voter of its cluster and needs no other member; start it")
-        }
-        let usable = others.filter { !damaged.contains($0.node) && !isForeign($0) }
-        let present = ((canStart ? [survivor] : []) + usable).filter { one in
-            old.member(one.node).map { $0.incarnation == nil || $0.incarnation == one.incarnation } ?? false
-        }.map(\.node)
-        if needsLostQuorum, VoterQuorum(old).isReached(where: present.contains) {
-            throw refuse(
-                "nodes \(present.sorted()) are a majority of the voters \(old.voters): the quorum is not lost; start them"
-            )
-        }
+        var rule = RecoveryRule(
+            from: me, through: survivor.last, configuration: old, generation: parent ?? survivor.generationID)
+        rule.voter = condition.damaged.contains(me) ? nil : survivor.incarnation
+        rule.ownLoss = condition.ownLoss
+        rule.others = others.filter { !isForeign($0) }.map { condition.member($0, of: old) } + condition.answers
+        rule.acceptsLoss = condition.acceptsLoss
+        rule.succession = succession
+        rule.group = group
+        try rule.check()
+        self.rule = rule
         guard let address = address ?? survivor.address else {
             throw refuse("node \(me) is not a member in its own log, so its address is unknown; give its address")
         }
@@ -131,7 +112,9 @@ package struct RecoveryPlan: Hashable, Sendable {
         self.incarnation = incarnation
         self.mark = mark
         self.id = id
-        var removed = Self.removed(survivor, others, parent)
+        var seen = Dictionary(others.map { ($0.node, $0.incarnation) }) { first, _ in first }
+        for answer in condition.answers where seen[answer.node] == nil { seen[answer.node] = answer.voter }
+        var removed = Self.removed(survivor, seen, parent)
         if let succession {
             removed =
                 removed.filter { !$0.isOfGeneration } + succession.successor(of: old, survivor.generation).asRemoved
@@ -144,10 +127,20 @@ package struct RecoveryPlan: Hashable, Sendable {
         ).continuing(nil)
     }
 
+    /// Applies ``RecoveryRule`` again, with the answers of the old members that run. Call it before the recovery is carried out.
+    ///
+    /// - Returns: the losses that the operator has accepted.
+    @discardableResult
+    package func check(against answers: [OldMember]) throws(RaftError) -> [String] {
+        var rule = self.rule
+        rule.others += answers
+        return try rule.check()
+    }
+
     /// Returns the members that were removed earlier, then all members of the old cluster, with their incarnations as
     /// far as they are known.
-    private static func removed(_ survivor: Survivor, _ others: [Survivor], _ parent: UInt64?) -> [ClusterConfiguration
-        .Removed]
+    private static func removed(_ survivor: Survivor, _ seen: [NodeID: Incarnation], _ parent: UInt64?)
+        -> [ClusterConfiguration.Removed]
     {
         let old = survivor.configuration
         var ids: Set<NodeID> = []
@@ -155,8 +148,7 @@ package struct RecoveryPlan: Hashable, Sendable {
         for member in survivor.knownMembers where ids.insert(member.id).inserted {
             let incarnation =
                 member.id == survivor.node
-                ? survivor.incarnation
-                : member.incarnation ?? others.first { $0.node == member.id }?.incarnation ?? survivor.met[member.id]
+                ? survivor.incarnation : member.incarnation ?? seen[member.id] ?? survivor.met[member.id]
             gone.append(.init(id: member.id, incarnation: incarnation))
         }
         if !ids.contains(survivor.node) { gone.append(.init(id: survivor.node, incarnation: survivor.incarnation)) }
@@ -193,6 +185,37 @@ package struct RecoveryPlan: Hashable, Sendable {
     }
 }
 
+extension RecoveryPlan {
+    /// What the contents of the directories do not show.
+    package struct Condition: Sendable {
+        /// The members that could not serve in the old cluster.
+        package var damaged: Set<NodeID> = []
+        package var outvoted: Set<NodeID> = []
+        /// See ``RecoveryRule/ownLoss``.
+        package var ownLoss: String?
+        package var acceptsLoss = false
+        /// The members that have been asked already.
+        package var answers: [OldMember] = []
+
+        package init() {}
+
+        fileprivate func member(_ other: Survivor, of configuration: ClusterConfiguration) -> OldMember {
+            var member = OldMember(other.node, end: .at(other.last))
+            member.voter = damaged.contains(other.node) ? nil : other.incarnation
+            if configuration.isWitness(other.node) || other.configuration.isWitness(other.node) {
+                member.defect = .witness
+            } else if other.configuration.isRemoved(other.node, other.incarnation) {
+                member.defect = .removed
+            } else if outvoted.contains(other.node) {
+                member.defect = .outvoted
+            } else if damaged.contains(other.node) {
+                member.defect = .damaged
+            }
+            return member
+        }
+    }
+}
+
 extension ClusterConfiguration {
     /// Whether the cluster has had a recovery or a restore. Without a recorded ancestor, the gap before `last` shows it.
     package func followsRecovery(at last: LogID) -> Bool {
@@ -210,10 +233,4 @@ extension SnapshotManifest {
             id: SnapshotID(builder: builder, number: 1), last: id, configuration: configuration, configurationID: id,
             bootstrap: mark, byteCount: byteCount, checksum: checksum, sessionBytes: sessionBytes)
     }
-}
-
-/// The cause of a refused recovery: another member has entries that the survivor lacks.
-package struct LongerLog: Sendable {
-    package let node: NodeID
-    package let isWitness: Bool
 }

@@ -62,8 +62,13 @@ package struct Survivor: Hashable, Sendable {
         }
     }
 
+    /// The id of its ``ClusterGeneration``; nil if it is not known.
+    package var generationID: UInt64? { generation.map { configuration.generation(id: $0).id } }
+
     /// The members of the newest configuration, then those of the one before it. Members of both are listed twice.
-    var knownMembers: [ClusterConfiguration.Member] { configuration.members + (configurationBefore?.members ?? []) }
+    package var knownMembers: [ClusterConfiguration.Member] {
+        configuration.members + (configurationBefore?.members ?? [])
+    }
 
     /// Whether this log is more up to date than the other one, as in an election (§5.4.1).
     package func isFurther(than other: Survivor) -> Bool { last > other.last }

@@ -191,7 +191,7 @@ struct RecoveryPlanTests {
         }
         let (one, witness, ahead) = (try survivor(1), try survivor(3), try survivor(3, last: 21))
         Self.expectRefusal("is a witness and holds no data") { () throws(RaftError) in try Self.plan(witness) }
-        Self.expectRefusal("acknowledged writes are only on a missing member") {
+        Self.expectRefusal("writes that are only on a missing member") {
             () throws(RaftError) in try Self.plan(one, [ahead])
         }
         Self.expectRefusal("are a majority") { () throws(RaftError) in try Self.plan(one, [witness]) }
