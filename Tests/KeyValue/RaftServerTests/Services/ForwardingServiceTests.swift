@@ -148,13 +148,13 @@ struct ForwardingServiceTests {
         let follower = try await follower(services)
         let client = try client(follower) { $0.forwardsWrites = true }
         let lease = try await client.grantLease(for: .seconds(3600))
-        _ = try await client.put([1], [2], lease: lease)
+        let revision = try await client.put([1], [2], lease: lease)
         #expect(try await client.keepLeaseAlive(lease) == .seconds(3600))
         #expect(try await client.keepLeaseAlive(lease + 1) == nil, "there is no such lease")
         // Keeping a lease alive is always forwarded: it risks nothing, and without it the keys would be lost.
         let plain = try self.client(follower) { _ in }
         #expect(try await plain.keepLeaseAlive(lease) == .seconds(3600))
-        #expect(try await client.compact(through: lease) >= lease)
+        #expect(try await client.compact(through: revision) >= revision)
         #expect(try await client.revokeLease(lease) == 1)
         await plain.close()
         await client.close()
