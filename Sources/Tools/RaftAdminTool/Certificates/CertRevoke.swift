@@ -18,7 +18,7 @@ struct CertRevoke: AsyncParsableCommand {
               1 refused; or a member could not store the list, or a certificate of another authority stays valid
               2 wrong usage
               3 there is no certificate of that holder
-              4 some members did not answer; if none did, or there is no context, the list is only written, so run the command again
+              4 some members did not answer; if none did, or there is no context, the list is only written: run it again
               5 it is unknown whether a member has the list, or whether a serial is of this authority
               6 not authorised
               7 the list is written, but the result could not be printed
