@@ -95,7 +95,15 @@ struct RestoredHostTests {
         let lab = try HostLab(starting: [1, 2, 3, 4, 5])
         try lab.create("a", on: 1, 2, 3)
         try lab.pass(seconds: 3)
-        let named = try #require(lab.world.host(1).host?.backupSurvey.lineage.first)
+        let lineage = Locked<[UInt64]>([])
+        try lab.call(at: 1) { host, _, call in
+            host.loop.post(
+                Block {
+                    lineage.withLock { $0 = host.backupSurvey.lineage }
+                    call.end(.success(()))
+                })
+        }
+        let named = try #require(lineage.withLock { $0.first })
         for host in lab.world.hosts {
             try lab.kill(host.id)
             host.loseDisk()

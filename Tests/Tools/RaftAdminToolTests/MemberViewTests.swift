@@ -171,7 +171,7 @@ struct MemberViewTests {
         let text = Self.led.json.text
         #expect(
             text.hasPrefix(
-                #"{"cluster":"test","leader":1,"entry":"41@3","changing":false,"durableZones":1,"preferredZone":null,"leaseMilliseconds":null,"mayFail":0,"members":[{"id":1,"address":"n1:1","voter":true,"witness":false,"leader":true,"lag":0,"reachable":true,"incarnation":"0000000000000007","heardMillisecondsAgo":0,"steady":true,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"roundTripMicroseconds":null,"standby":false}"#
+                #"{"cluster":"test","leader":1,"entry":"41@3","changing":false,"durableZones":1,"dormantZones":null,"preferredZone":null,"leaseMilliseconds":null,"mayFail":0,"members":[{"id":1,"address":"n1:1","voter":true,"witness":false,"leader":true,"lag":0,"reachable":true,"incarnation":"0000000000000007","heardMillisecondsAgo":0,"steady":true,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"roundTripMicroseconds":null,"standby":false}"#
             ))
         #expect(
             text.contains(
@@ -218,7 +218,7 @@ struct MemberViewTests {
                 """)
         #expect(view.notes.contains("a write is acknowledged when it is on disk in 2 zones"))
         let text = view.json.text
-        #expect(text.contains(#""durableZones":2,"preferredZone":"a""#))
+        #expect(text.contains(#""durableZones":2,"dormantZones":null,"preferredZone":"a""#))
         #expect(text.contains(#""zone":"b","roundTripMicroseconds":61234,"standby":false}"#))
         #expect(text.contains(#""id":3,"address":"n3:1","voter":true,"witness":true"#))
     }

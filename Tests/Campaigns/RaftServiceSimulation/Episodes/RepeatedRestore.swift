@@ -3,8 +3,8 @@ internal import RaftStorage
 /// An operator restores a backup, lets the service grow and serve, and then pastes the same lines again, host by host, while
 /// the hosts of the first restore run.
 ///
-/// Invariant M9: No group of a restore has a leader before all its hosts were restored. From then on, the hosts of an earlier
-/// restore stop, also if that had the same backup and the same list.
+/// Invariant M9: No group of a restore has a leader before all its hosts were restored. They never talk with the hosts of an earlier
+/// restore, which stop from then on, also if that had the same backup and the same list.
 struct RepeatedRestore: Episode {
     let world: ServiceWorld
 
@@ -36,7 +36,10 @@ struct RepeatedRestore: Episode {
         try restore(second, from: disk, to: earlier, asLastRelease: asLastRelease)
         let others = world.hosts.filter(\.isOfOldGeneration)
         try world.wait("M9") {
-            others.first { $0.machine.lifetime != nil }.map { "host \($0.id) of the first restore keeps running" }
+            try checkSeparation()
+            return others.first { $0.machine.lifetime != nil }.map {
+                "host \($0.id) of the first restore keeps running"
+            }
         }
         world.healNetwork()
         for host in others {
@@ -48,6 +51,16 @@ struct RepeatedRestore: Episode {
     }
 
     private func drawList() -> [ServiceHost] { Array(world.hosts.prefix(world.pick([1, 2, 3, 3, 4, 7]))) }
+
+    /// Hosts of one generation talk.
+    private func checkSeparation() throws {
+        let earlier = world.hosts.filter(\.isOfOldGeneration).compactMap { $0.platform?.server?.host }
+        for host in world.hosts.compactMap({ $0.process?.host }) {
+            guard let old = earlier.first(where: { $0.generation.id == host.generation.id }) else { continue }
+            throw Violation(
+                invariant: "M9", text: "host \(host.id) has the generation of host \(old.id) of the first restore")
+        }
+    }
 
     /// The hosts run on and reach each other, but have no clients any more.
     private func giveUpService() throws {
@@ -80,6 +93,7 @@ struct RepeatedRestore: Episode {
             guard let next = waiting.last else { return }
             for _ in 0..<world.pick([0, 1, 10, 60]) {
                 try world.pass(milliseconds: 100)
+                try checkSeparation()
                 if let group = world.groups.first(where: { world.leader(of: $0) != nil }) {
                     throw Violation(
                         invariant: "M9", text: "group \(group) has a leader before host \(next.id) is restored")

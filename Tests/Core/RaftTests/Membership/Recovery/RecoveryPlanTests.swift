@@ -196,7 +196,9 @@ struct RecoveryPlanTests {
         }
         Self.expectRefusal("are a majority") { () throws(RaftError) in try Self.plan(one, [witness]) }
         let plan = try Self.plan(one)
-        #expect(plan.configuration.zone(of: 1) == "zone 1" && plan.configuration.policy == .init(version: .places))
+        var policy = ClusterConfiguration.Policy(version: .places)
+        policy.dormantZones = 2
+        #expect(plan.configuration.zone(of: 1) == "zone 1" && plan.configuration.policy == policy)
     }
 
     @Test("A removed member's data is refused, and a survivor that is not a member must be given an address")
