@@ -127,6 +127,7 @@ struct RevocationTests {
             $RAFT cert ca --name staff --cert staff.crt --key staff.key
             cat staff.crt >>ca.pem
             $RAFT cert issue --cluster test --role admin --name ann --cert thief.crt --key thief.key --ca staff.crt --ca-key staff.key
+            rm -r .issued # Only the member knows the issuer then.
             """)
         try await cluster.bootstrap([1])
         #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
