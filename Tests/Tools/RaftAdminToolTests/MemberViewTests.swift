@@ -171,11 +171,11 @@ struct MemberViewTests {
         let text = Self.led.json.text
         #expect(
             text.hasPrefix(
-                #"{"cluster":"test","leader":1,"entry":"41@3","changing":false,"durableZones":1,"dormantZones":null,"preferredZone":null,"leaseMilliseconds":null,"mayFail":0,"members":[{"id":1,"address":"n1:1","voter":true,"witness":false,"leader":true,"lag":0,"reachable":true,"incarnation":"0000000000000007","heardMillisecondsAgo":0,"steady":true,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"roundTripMicroseconds":null,"standby":false}"#
+                #"{"cluster":"test","leader":1,"entry":"41@3","changing":false,"durableZones":1,"dormantZones":null,"preferredZone":null,"leaseMilliseconds":null,"mayFail":0,"members":[{"id":1,"address":"n1:1","voter":true,"witness":false,"leader":true,"lag":0,"reachable":true,"incarnation":"0000000000000007","heardMillisecondsAgo":0,"steady":true,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"changedZone":null,"roundTripMicroseconds":null,"standby":false}"#
             ))
         #expect(
             text.contains(
-                #"{"id":4,"address":"n4:1","voter":false,"witness":false,"leader":false,"lag":2,"reachable":true,"incarnation":null,"heardMillisecondsAgo":0,"steady":false,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"roundTripMicroseconds":null,"standby":false}"#
+                #"{"id":4,"address":"n4:1","voter":false,"witness":false,"leader":false,"lag":2,"reachable":true,"incarnation":null,"heardMillisecondsAgo":0,"steady":false,"preference":"ordinary","promotedWhenReady":false,"failure":null,"incompatibility":null,"zone":null,"changedZone":null,"roundTripMicroseconds":null,"standby":false}"#
             ))
     }
 
@@ -219,7 +219,7 @@ struct MemberViewTests {
         #expect(view.notes.contains("a write is acknowledged when it is on disk in 2 zones"))
         let text = view.json.text
         #expect(text.contains(#""durableZones":2,"dormantZones":null,"preferredZone":"a""#))
-        #expect(text.contains(#""zone":"b","roundTripMicroseconds":61234,"standby":false}"#))
+        #expect(text.contains(#""zone":"b","changedZone":null,"roundTripMicroseconds":61234,"standby":false}"#))
         #expect(text.contains(#""id":3,"address":"n3:1","voter":true,"witness":true"#))
     }
 

@@ -37,6 +37,14 @@ extension NodeState {
         return settings.environment.share != nil && settings.zone != recorded ? settings.zone : nil
     }
 
+    /// Whether the leader of this term has replaced the recorded zone of a member, and has not committed that yet.
+    var isCorrectingZone: Bool {
+        guard !isConfigurationCommitted, membership.currentID.term == currentTerm, let current = membership.current,
+            let before = membership.newest(committedThrough: membership.currentID.index.previous)
+        else { return false }
+        return current.members.contains { member in before.zone(of: member.id).map { $0 != member.zone } ?? false }
+    }
+
     /// Called at the end of each step, until the setting is remembered.
     @inline(never)
     mutating func rememberZoneSetting(_ effects: inout Effects) {

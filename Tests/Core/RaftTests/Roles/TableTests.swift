@@ -378,8 +378,9 @@ struct TableTests {
             }
             return feed(desk, stream: StreamID(12))
         case .learner:
-            return feed(
-                Desk(LearnerRules(), term: 5, log: [1, 4], voters: [2, 3], learners: [1], makesSnapshots: true))
+            let desk = Desk(LearnerRules(), term: 5, log: [1, 4], voters: [2, 3], learners: [1], makesSnapshots: true)
+            desk.begin()
+            return feed(desk)
         }
     }
 

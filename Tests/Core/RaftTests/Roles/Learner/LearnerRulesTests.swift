@@ -27,7 +27,8 @@ struct LearnerRulesTests {
         }
         #expect(try !greets(isLed: true))
         #expect(try greets(isLed: false))
-        #expect(desk.step([.peer(.removed(by: 1))]).acts.contains(.setGate(.removed(.init(leader: nil)))))
+        let closing = Act.setGate(.removed(ServingGate.Removal(leader: nil)))
+        #expect(desk.step([.peer(.removed(by: 1))]).acts.contains(closing))
         let deadline = desk.rules.deadline(desk.state)
         #expect(deadline == nil)
     }

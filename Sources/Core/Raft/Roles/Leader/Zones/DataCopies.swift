@@ -11,14 +11,14 @@ struct DataCopies {
     let now: Instant
     let timeout: ClosedRange<Duration>
     private let ownChangedZone: String?
-    private let isConfigurationCommitted: Bool
+    private let isCorrectingZone: Bool
 
     init(_ configuration: ClusterConfiguration, _ progress: [Progress], _ state: borrowing NodeState) {
         self.configuration = configuration
         self.progress = progress
         (me, durableIndex, now, timeout) = (state.me, state.durableIndex, state.now, state.timing.electionTimeout)
         ownChangedZone = state.changedZone
-        isConfigurationCommitted = state.isConfigurationCommitted
+        isCorrectingZone = state.isCorrectingZone
     }
 
     /// The last entry that is on this leader's disk and has the copies of its data that a commit needs.
@@ -29,7 +29,7 @@ struct DataCopies {
         guard count > 1 else { return configuration.members.map(\.id).filter(keepsData).map(held).max() ?? 0 }
         // A peer may have moved while it was away, which only its answer to a heartbeat tells.
         var zones = self.zones { id in position(of: id).map { progress[$0].facts.hasAnsweredHeartbeat } ?? true }
-        if !isConfigurationCommitted { addUncorrectedMembers(to: &zones) }
+        if isCorrectingZone { addUncorrectedMembers(to: &zones) }
         return Self.highest(zones.values.map { $0.map(held).max() ?? 0 }, reachedBy: count)
     }
 

@@ -53,6 +53,7 @@ struct CommitmentTests {
         let progress = peers.enumerated().map { offset, peer in
             var progress = Progress(peer: NodeID(UInt64(offset + 2)), nextIndex: 1, now: .zero)
             progress.streamStarted(StreamID(1), nextIndex: peer.match.next, now: .zero)
+            progress.facts.hasAnsweredHeartbeat = true
             progress.sent(last: peer.match, bytes: 0, now: .zero)
             _ = progress.accepted(sequence: 1, through: peer.match, now: .zero)
             return progress
