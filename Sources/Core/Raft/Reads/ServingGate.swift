@@ -52,6 +52,9 @@ package final class ServingGate: Sendable {
         return isFounding.load(ordering: .acquiring) && !isHeld ? nil : error
     }
 
+    /// The same for a stream. It is always `unavailable`, on which any gRPC client connects again.
+    package var refusalOfStream: RaftError? { refusal == nil ? nil : error }
+
     /// The answer to every call, also of the node's own program, once the node was removed; otherwise nil.
     var removal: RaftError? {
         guard !isOpen, let removal = wanted.withLock({ $0.removal }) else { return nil }

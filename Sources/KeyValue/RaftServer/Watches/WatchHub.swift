@@ -448,7 +448,7 @@ final class WatchHub: Sendable {
             state.leaderlessTicks = hasLeader && !state.isCutOff ? 0 : state.leaderlessTicks + 1
             state.recentPages = []
             return state.all.compactMap { watcher in
-                if let error = node.gate.refusal { return (watcher, RPCStatus(error)) }
+                if let error = node.gate.refusalOfStream { return (watcher, RPCStatus(error)) }
                 if state.leaderlessTicks >= Self.maximumLeaderlessTicks, watcher.observer == nil {
                     return (watcher, Self.noLeader)
                 }

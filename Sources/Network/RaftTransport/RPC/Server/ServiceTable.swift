@@ -89,7 +89,7 @@ package struct ServiceTable: Sendable {
                 }
             case .stream(let handler):
                 table.entries[id]?.service = .stream { stream in
-                    guard let error = gate.refusal else { return handler(stream) }
+                    guard let error = gate.refusalOfStream else { return handler(stream) }
                     stream.end(status(error))
                     return RefusedStream()
                 }
