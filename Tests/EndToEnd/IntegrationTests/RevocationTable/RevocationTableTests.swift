@@ -126,7 +126,7 @@ private struct RevocationTable {
     /// Returns the new generation.
     func restore(as id: Int) async throws -> UInt64 {
         let text = try await cluster.shell(
-            "$RAFT snapshot restore --supersede backup --id \(id) --cluster test --data data-\(id) --members \(cluster.list([id]))"
+            "$RAFT snapshot restore --supersede backup --id \(id) --cluster test --data data-\(id) --members \(cluster.list([id])) --host-count 1"
         )
         try await start(id)
         try await addUnawareMember()
