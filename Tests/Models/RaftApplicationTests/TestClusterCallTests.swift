@@ -83,10 +83,12 @@ struct TestClusterCallTests {
         let term = try #require(cluster.simulation.node(leader)?.termAsLeader)
         let answer = Locked<Result<SimulatedMember<WatchedNotes>.Written, RaftError>?>(nil)
 
+        cluster.simulation.network.gate = { traffic, _ in
+            traffic.from != leader || traffic.kind != .forwardReplies || !isApplied.withLock { $0 }
+        }
         follower.write(Note(text: "a"), nil, .seconds(30), true) { result in answer.withLock { $0 = result } }
         try cluster.run(within: .seconds(10)) { isApplied.withLock { $0 } }
         try cluster.crash(leader)
-        try cluster.advance(by: .milliseconds(100))
         #expect(answer.withLock { $0 == nil })
 
         try cluster.advance(by: .seconds(10))
@@ -95,6 +97,13 @@ struct TestClusterCallTests {
         #expect(written.id?.term == term)
         #expect(follower.node.status.sessions.repeated == 1)
         #expect(try cluster.queryEverywhere { $0.count } == [1, 1])
+    }
+
+    @Test("A test can take a node away before it has waited for the first leader", arguments: [true, false])
+    func earlyFault(crashes: Bool) throws {
+        let cluster = try TestCluster { WatchedNotes {} }
+        if crashes { try cluster.crash(3) } else { try cluster.isolate(3) }
+        #expect(try cluster.write(Note(text: "a")) == 1)
     }
 
     @Test("Faults repeat no command, and lose none that was acknowledged", arguments: 1...4 as ClosedRange<UInt64>)

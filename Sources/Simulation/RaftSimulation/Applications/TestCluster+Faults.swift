@@ -7,6 +7,7 @@ extension TestCluster {
     public func crash(_ node: NodeID) throws {
         try checkMember(node)
         guard guest.members[node] != nil else { throw RaftError(.stopped, "node \(node) has crashed already") }
+        try awaitFirstCommit()
         simulation.happen(.crash(node, losingPower: true, afterChanges: nil))
     }
 
@@ -20,10 +21,17 @@ extension TestCluster {
     /// Cuts a node off from all others, until ``heal()``.
     public func isolate(_ node: NodeID) throws {
         try checkMember(node)
+        try awaitFirstCommit()
         isolated.insert(node)
         let ids = simulation.nodes.map(\.id)
         let pairs = ids.flatMap { from in ids.map { NodePair(from: from, to: $0) } }
         simulation.happen(.cut(pairs.filter { $0.from != $0.to && !isolated.isDisjoint(with: [$0.from, $0.to]) }))
+    }
+
+    /// The first election needs all nodes. A test that takes one away means a cluster that has begun.
+    private func awaitFirstCommit() throws {
+        guard isolated.isEmpty, memberNodes.allSatisfy(\.isUp) else { return }
+        try run(within: .seconds(60)) { simulation.checker.committed.count > 1 }
     }
 
     /// Repairs the network, and starts every member that does not run.
