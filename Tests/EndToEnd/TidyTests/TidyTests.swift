@@ -90,7 +90,9 @@ struct TidyTests {
             "Sources/Tools/RaftCommand/", "Sources/Tools/RaftAdminTool/", "Sources/Runtime/RaftCommandLine/",
             "Tests/Campaigns/RaftSimulateCommand/",
         ]
-        for file in Self.sources where !executables.contains(where: file.path.hasPrefix) {
+        // The one place where bytes become text.
+        let allowed = executables + ["Sources/Network/RaftTransport/Certificates/SavedText.swift"]
+        for file in Self.sources where !allowed.contains(where: file.path.hasPrefix) {
             for (number, text) in file.code where Self.holds(text, "import") && text.contains("Foundation") {
                 breach(
                     file.path, number, "a library target imports Foundation",

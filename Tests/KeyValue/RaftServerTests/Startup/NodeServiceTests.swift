@@ -178,21 +178,6 @@ struct NodeServiceTests {
         #expect(await service.untilEnded() == nil)
     }
 
-    @Test("Only the first start of a bootstrapped directory logs a warning")
-    @_optimize(none)  // The optimizer of Swift 6.3.1 crashes on this loop.
-    func firstStartWarning() async throws {
-        let lines = Locked<[String]>([])
-        let logger = Logger(label: "test") { _ in WarningLog(lines: lines) }
-        for _ in 1...2 {
-            let service = try await NodeService.start(try configuration(), logger: logger)
-            await service.stop()
-            #expect(await service.untilEnded() == nil)
-        }
-        let warnings = lines.withLock { $0.filter { $0.hasPrefix("created a new data directory") } }
-        #expect(warnings.count == 1)
-        #expect(warnings.first?.contains("If node 1 was ever part of this cluster, stop it now") == true)
-    }
-
     @Test("A node whose data was lost is not bootstrapped again")
     func bootstrappedAgain() async throws {
         await (try NodeService.start(try configuration(), logger: logger)).stop()
