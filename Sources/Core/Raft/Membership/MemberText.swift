@@ -31,7 +31,7 @@ package enum MemberText {
 
     /// Says that the changed setting of a node contradicts its recorded zone, and what to do.
     package static func problem(of id: NodeID, recordedIn recorded: String, setTo setting: String) -> String {
-        let name = setting.contains(where: \.isWhitespace) ? quoted(setting) : setting
+        let name = ShellWord.quoted(setting)
         return
             "node \(id) counts for no zone: it is recorded in \(recorded), but its setting has changed to \(setting); run `raft member zone \(id) \(name)`, or restart it with the earlier setting"
     }

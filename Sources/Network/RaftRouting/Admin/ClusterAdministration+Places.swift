@@ -33,7 +33,7 @@ extension ClusterAdministration {
             do throws(RaftClientError) { try await setZone(of: id, to: zone, timeout: timeLeft()) } catch {
                 throw RaftClientError(
                     .outcomeUnknown,
-                    "node \(id) was added, but its zone may not be set; run `raft member zone \(id) \(zone)`: \(error.message)",
+                    "node \(id) was added, but its zone may not be set; run `raft member zone \(id) \(ShellWord.quoted(zone))`: \(error.message)",
                     reason: error.reason
                 )
             }

@@ -1,3 +1,4 @@
+internal import Raft
 package import RaftRouting
 internal import RaftTransport
 

@@ -1,4 +1,4 @@
-import RaftCommandLine
+import Raft
 import Testing
 
 @Suite("The words of a printed command")
