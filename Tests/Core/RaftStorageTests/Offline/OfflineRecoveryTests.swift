@@ -401,7 +401,9 @@ struct OfflineRecoveryTests {
         for offset in [1000, disk.contents(of: file)!.count - 30] {
             disk.damage(file, at: offset)
             let error = #expect(throws: RaftError.self) { try Self.recovery(disk) }
-            #expect(error?.code == .corrupt && error?.message.contains("damaged snapshot") == true)
+            // The log ends before the snapshot, so only an accepted loss can use it.
+            #expect(
+                error?.message.contains("reaches 200@4") == true && error?.message.contains("--accept-loss") == true)
             disk.damage(file, at: offset)
         }
         recovery = try Self.recovery(disk)
