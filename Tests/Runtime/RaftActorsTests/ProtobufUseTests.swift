@@ -96,6 +96,8 @@ struct ProtobufUseTests {
             decode: ReleaseResponse.init(decoding:))
         try check(
             "HelloRefusal", encode: { HelloRefusal.removed.encoded }, decode: { HelloRefusal(decoding: $0) as Any })
+        let report = OldMember(2, end: .at(LogID(term: 1, index: 2)))
+        try check("MemberReport", encode: { report.encoded }, decode: { try OldMember(2, decoding: $0) })
         let lists = RevocationExchange.Message(version: 1, lists: [2])
         try check("Revocations", encode: { lists.encoded }, decode: RevocationExchange.Message.decode)
     }

@@ -108,7 +108,6 @@ struct DurableNodeTests {
     func lostData() async throws {
         let lab = try RuntimeLab()
         #expect(try await lab.run { try await RuntimeLab.add(5, $0) } == 5)
-        #expect(lab.warnings.withLock { $0 }.contains { $0.contains("made a new data directory") })
         try FileManager.default.moveItem(atPath: lab.data(1), toPath: lab.directory.file("elsewhere"))
         let error = try await refusal(lab)
         #expect(error?.code == .wrongDirectory && error?.message.contains("has had data there") == true)

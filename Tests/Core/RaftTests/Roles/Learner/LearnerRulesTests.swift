@@ -28,7 +28,11 @@ struct LearnerRulesTests {
         #expect(try !greets(isLed: true))
         #expect(try greets(isLed: false))
         let closing = Act.setGate(.removed(ServingGate.Removal(leader: nil)))
-        #expect(desk.step([.peer(.removed(by: 1))]).acts.contains(closing))
+        desk.step([.peer(.removed(by: 1))])
+        var effects = Effects()
+        desk.state.reportRemoval(&effects)
+        let acts = effects.takeAll().map(Act.init)
+        #expect(acts == [closing])
         let deadline = desk.rules.deadline(desk.state)
         #expect(deadline == nil)
     }
