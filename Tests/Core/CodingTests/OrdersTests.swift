@@ -123,12 +123,13 @@ struct OrdersTests {
 
     @Test("While some member runs the old version, a gift is an ordinary order")
     func fallback() async throws {
-        let node = try await start(Orders(), version: 1, at: places[0])
-        let other = try await start(Orders(), version: 1, at: places[1])
-        let leader = try await node.untilLeader().id == 1 ? node : other
+        var nodes: [RaftNode<Orders>] = []
+        for place in places { nodes.append(try await start(Orders(), version: 1, at: place)) }
+        let id = try await nodes[0].untilLeader().id
+        let leader = try #require(nodes.first { $0.status.id == id })
         while leader.status.role != .leader { try await Task.sleep(for: .milliseconds(5)) }
         #expect(try await Orders.orderGift("tea", at: leader) == 1)
         #expect(try await leader.read { $0.giftCount } == nil)
-        for node in [node, other] { await node.stop() }
+        for node in nodes { await node.stop() }
     }
 }
