@@ -22,14 +22,15 @@ struct Example {
         for (id, transport) in zip([1, 2, 3] as [NodeID], transports) {
             voters.append(.init(id: id, address: try await transport.listen()))
         }
-        let members = try ClusterConfiguration(voters: voters)
-        let nodes = try zip(members.voters, transports).map { id, transport in
+        let members = try ClusterConfiguration(voters: Array(voters[..<2]))
+        let nodes = try zip(voters.map(\.id), transports).map { id, transport in
             var configuration = Configuration(id: id)
             configuration.electionTimeout = .seconds(2) ... .seconds(4)
             configuration.maximumKeptEntries = 0
             return try RaftNode(
                 configuration: configuration, machine: Counter(dropsNegatives: id == 1), store: MemoryLogStore(),
-                transport: transport, loops: .threads(), bootstrap: members, snapshots: MemorySnapshotStore())
+                transport: transport, loops: .threads(), bootstrap: members.contains(id) ? members : nil,
+                snapshots: MemorySnapshotStore())
         }
         let patience = Duration.seconds(60)
 
@@ -42,6 +43,8 @@ struct Example {
             _ = try await node.triggerSnapshot()
         }
         try await nodes[2].start()
+        let leader = try await nodes[0].untilLeader(within: patience).id == 1 ? nodes[0] : nodes[1]
+        try await leader.membership.add(3, at: voters[2].address, promotedWhenReady: true, timeout: patience)
         try await nodes[2].until(within: patience) { $0.snapshot != nil }
         print("node 3 has got a snapshot")
 

@@ -4,18 +4,20 @@ import RaftStorage
 
 @main
 struct Example {
-    /// Two of three members apply commands and stop. They restart with the third member, which gets the database as a
-    /// snapshot.
+    /// Three members create a table. Two of them go on alone, and stop. They restart with the third member, which gets the
+    /// database as a snapshot.
     static func main() async throws {
         let folder = NSTemporaryDirectory() + "/raft-\(UUID())"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await withMembers([1, 2], in: folder, isFirst: true) { nodes in
+        try await withMembers([1, 2, 3], in: folder, isFirst: true) { nodes in
+            let table = "CREATE TABLE visits (name TEXT PRIMARY KEY, count INT, last TEXT DEFAULT CURRENT_TIMESTAMP)"
+            _ = try await propose(.init(table), to: nodes)
+        }
+        try await withMembers([1, 2], in: folder, isFirst: false) { nodes in
             func run(_ command: Database.Command) async throws {
                 print("\(command.sql): \(try await propose(command, to: nodes))")
             }
-            try await run(
-                .init("CREATE TABLE visits (name TEXT PRIMARY KEY, count INT, last TEXT DEFAULT CURRENT_TIMESTAMP)"))
             let visit = "INSERT INTO visits VALUES (?1, 1, ?2) ON CONFLICT DO UPDATE SET count = count + 1, last = ?2"
             // The time is an argument. The client reads its clock once, and all members get the same value.
             for name in ["ann", "bob", "ann"] {
@@ -35,7 +37,7 @@ struct Example {
             for node in nodes { _ = try await node.triggerSnapshot() }
         }
         try await withMembers([1, 2, 3], in: folder, isFirst: false) { nodes in
-            print("-- restarted with a third member")
+            print("-- restarted with the third member")
             print(try await propose(.init("UPDATE visits SET count = count + 10 RETURNING name, count"), to: nodes))
             for node in nodes {
                 let rows = try await node.read { try $0.query("SELECT name, count FROM visits ORDER BY name") }
@@ -70,9 +72,8 @@ struct Example {
         do {
             for id in ids {
                 var random = SystemRandomNumberGenerator()
-                let isNew = isFirst || id == 3
                 let directory = try DataDirectory.open(
-                    "\(folder)/node-\(id)", cluster: "example", node: id, mode: isNew ? .create : .existing,
+                    "\(folder)/node-\(id)", cluster: "example", node: id, mode: isFirst ? .create : .existing,
                     using: &random)
                 directories.append(directory)
                 let loops = NodeLoops.threads()

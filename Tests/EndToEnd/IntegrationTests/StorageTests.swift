@@ -9,8 +9,9 @@ struct StorageTests {
         // A large put with an unknown outcome may fill the quota and cannot be repeated, so none may meet an election.
         let cluster = try await ServedCluster(3, electionTimeout: .seconds(2))
         for id in 1...2 { try await cluster.start(id, data: "data-\(id)", "--bootstrap", "--members", cluster.members) }
-        try await cluster.putUntilDone("a", "1")
         try await cluster.start(3, data: "data-3", "--bootstrap", "--members", cluster.members, "--quota", "1MiB")
+        try await cluster.putUntilDone("a", "1")
+        try await eventually("node 1 leads") { try await cluster.run("leader", "transfer", "1").code == 0 }
         let value = String(repeating: "x", count: 1_100_000)
         func put(_ key: String) async throws -> RaftProgram.Ending {
             try await cluster.run("put", key, "-", input: value)
