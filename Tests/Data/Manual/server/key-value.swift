@@ -4,5 +4,5 @@ func connect() async throws {
 
 func call(client: KeyValueClient, prefix: [UInt8], key: [UInt8], me: [UInt8], revision: UInt64) async throws {
     // block: let result
-    // block: for try await event
+    // block: let watch
 }
