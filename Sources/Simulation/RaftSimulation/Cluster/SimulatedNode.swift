@@ -382,7 +382,7 @@ package final class SimulatedNode: @unchecked Sendable {
             data: path, comparing: copies, gap: 10_000, acceptsLoss: acceptsLoss,
             succession: supersedes ? Succession(supersedesSource: true) : nil, fileSystem: fileSystem, using: &random)
         defer { recovery.close() }
-        try recovery.plan.check(against: running.compactMap { $0.storeNode?.reportForRecovery })
+        try recovery.plan.check(against: running.compactMap(\.reportForRecovery))
         let next = try checker(recovery.plan)
         try recovery.apply(into: path + "-recovered", settings: settings) {
             SimulatedStore(onApply: { next.tookOver($0, at: $1, state: $2) }, onRestore: { _, _, _ in })
@@ -391,6 +391,10 @@ package final class SimulatedNode: @unchecked Sendable {
         isRecovered = true
         members = nil
         self.checker = next
+    }
+
+    private var reportForRecovery: OldMember? {
+        storeNode?.reportForRecovery ?? (node as? RaftNode<WitnessMachine>)?.reportForRecovery
     }
 
     /// Assigns a node that has belonged to no cluster to the cluster of this checker.
