@@ -2521,7 +2521,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[30] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[36] =
 {
   {
     "term",
@@ -2788,6 +2788,78 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "build",
+    23,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_FIXED64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, build),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "unsealed_from",
+    24,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, unsealed_from),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "difference",
+    25,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, difference),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "differs_from_other_build",
+    26,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, differs_from_other_build),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "offers_state",
+    27,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, offers_state),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "differing_field",
+    28,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, differing_field),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2885,17 +2957,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
   },
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
-  24,   /* field[24] = capacity */
-  26,   /* field[26] = coded_digest_index */
+  22,   /* field[22] = build */
+  30,   /* field[30] = capacity */
+  32,   /* field[32] = coded_digest_index */
   14,   /* field[14] = declines_leadership */
+  24,   /* field[24] = difference */
+  27,   /* field[27] = differing_field */
+  25,   /* field[25] = differs_from_other_build */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  27,   /* field[27] = digest_scope */
+  33,   /* field[33] = digest_scope */
   21,   /* field[21] = failed_links */
-  25,   /* field[25] = has_changed_zone */
+  31,   /* field[31] = has_changed_zone */
   19,   /* field[19] = has_last_applied */
   13,   /* field[13] = has_missing_peers */
-  23,   /* field[23] = is_backlogged */
+  29,   /* field[29] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   15,   /* field[15] = is_trapped */
@@ -2904,28 +2980,30 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   4,   /* field[4] = mark */
   16,   /* field[16] = measured_peers */
   12,   /* field[12] = missing_peers */
-  22,   /* field[22] = needed_state */
-  29,   /* field[29] = pause_milliseconds */
+  28,   /* field[28] = needed_state */
+  26,   /* field[26] = offers_state */
+  35,   /* field[35] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   17,   /* field[17] = round_trip_microseconds */
   1,   /* field[1] = stream */
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
-  28,   /* field[28] = wall_clock */
+  23,   /* field[23] = unsealed_from */
+  34,   /* field[34] = wall_clock */
   20,   /* field[20] = write_milliseconds */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[7 + 1] =
 {
   { 1, 0 },
-  { 40, 22 },
-  { 50, 23 },
-  { 60, 25 },
-  { 80, 26 },
-  { 85, 28 },
-  { 175, 29 },
-  { 0, 30 }
+  { 40, 28 },
+  { 50, 29 },
+  { 60, 31 },
+  { 80, 32 },
+  { 85, 34 },
+  { 175, 35 },
+  { 0, 36 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -2935,7 +3013,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  30,
+  36,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   7,  raft__peer__v1__heartbeat_reply__number_ranges,

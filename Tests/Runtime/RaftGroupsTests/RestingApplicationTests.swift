@@ -66,7 +66,7 @@ private final class BellLab {
         let lifetime = ProcessLifetime(node: id)
         let loop = SimulatedLoop(scheduler: scheduler, lifetime: lifetime, latency: 1000...2000, seed: id.rawValue)
         var (random, template) = (RandomSource(seed: id.rawValue), Configuration(onHost: id, cluster: "test"))
-        (template.replacesOutvotedState, template.applicationVersion) = (true, version)
+        template.applicationVersion = version
         let directory = try DataDirectory.open(
             "/data", cluster: SharedLog.identity(of: "test"), node: id, mode: .create,
             fileSystem: disks[Int(id.rawValue)],

@@ -13,12 +13,13 @@ public enum EntryKind: UInt8, Sendable {
     /// An operation on a session itself: to register it, keep it alive or end it.
     case session = 4
 
-    /// The bit by which a batch remembers that it may hold an entry of this kind; 0 for the common kinds.
+    /// The bit by which a batch remembers that it may hold an entry of this kind; 0 for the common kind.
     fileprivate var flag: UInt8 {
         switch self {
-        case .blank, .command: 0
+        case .command: 0
         case .configuration: 1
         case .sessionCommand, .session: 2
+        case .blank: 4
         }
     }
 }
@@ -109,6 +110,8 @@ public struct EntryBatch: Sendable {
     }
 
     var mayHoldConfigurations: Bool { flags & EntryKind.configuration.flag != 0 }
+
+    var mayHoldBlanks: Bool { flags & EntryKind.blank.flag != 0 }
 
     /// Whether the batch may hold session entries. If false, it holds none.
     var mayHoldSessions: Bool { flags & EntryKind.session.flag != 0 }

@@ -1,7 +1,7 @@
 /// The decoded content of an entry, for tools that display a log.
 package enum EntryContent: Hashable, Sendable {
     case blank
-    /// A note about a trap, described in words.
+    /// A note about a trap or a seal, described in words.
     case note(String)
     /// An encoded command of the state machine.
     case command(ArraySlice<UInt8>)
@@ -13,7 +13,7 @@ package enum EntryContent: Hashable, Sendable {
     /// - Throws: ``RaftError/Code/corrupt`` if the payload does not match the entry's kind.
     package init(_ entry: Entry) throws(RaftError) {
         switch entry.kind {
-        case .blank: self = TrapNote(entry.payload).map { .note($0.text) } ?? .blank
+        case .blank: self = (TrapNote(entry.payload)?.text ?? SealNote(entry.payload)?.text).map(Self.note) ?? .blank
         case .command: self = .command(entry.payload)
         case .configuration: self = .configuration(try ClusterConfiguration(decoding: entry.payload))
         case .sessionCommand:

@@ -43,13 +43,12 @@ public struct Configuration: Sendable {
     /// command, or a field to one. Such a command declares its version (``ReplicatedCommand/requiredVersion``), and is
     /// refused until every member can apply it. `docs/library/change-your-program.md` has the steps.
     public var applicationVersion: UInt32 = 0
-    /// Whether the node takes digests of a `Codable` state machine that has no ``StateMachine/stateDigest``. The leader
-    /// reports members that differ; see also ``replacesOutvotedState``. Turn it off if members encode different values
-    /// on purpose. See `docs/library/state-machines.md`.
+    /// Whether the members compare their answers, and a `Codable` state that has no ``StateMachine/stateDigest``. A member that
+    /// differs serves nothing. Turn it off if members encode different values on purpose. See `docs/reference/safeguards.md`.
     public var comparesCodableStates = true
     /// Whether a node of RaftNodes starts, with a warning, although its log leads to another state than in its last
-    /// run, or its program does not fit the last one. Members whose snapshots cover the changed entries keep the
-    /// earlier state. `docs/reference/safeguards.md` describes these checks.
+    /// run, or its program does not fit the last one. If no voter then gives the answers of the earlier build, the leader's
+    /// new state is accepted. `docs/reference/safeguards.md` describes these checks.
     public var acceptsChangedReplay = false
     /// Whether the commands that tasks pass to ``RaftNode/propose(_:options:)`` one after another go through the node as one
     /// batch, which is much faster with many tasks. The setting has no effect on `write`, or on applications.
@@ -165,12 +164,6 @@ public struct Configuration: Sendable {
     /// ``RaftError/Code/unavailable`` until the node has applied what it had before its start, or what the cluster had when
     /// it joined. The reads of remote clients always do.
     public var refusesReadsUntilCaughtUp = false
-    /// Whether a node whose state differs from that of a majority of the voters stops serving, and replaces its state
-    /// with the leader's snapshot. The key-value server and hosts of actors have it on.
-    ///
-    /// It needs snapshots, and either a `Codable` state or a ``StateMachine/stateDigest``. With a digest of your own,
-    /// set it only if every build of the program computes the same digest. See `docs/reference/safeguards.md`.
-    public var replacesOutvotedState = false
 
     /// When the node builds snapshots on its own, if its state machine supports them: as soon as one of the policy's
     /// limits is reached. ``SnapshotPolicy/manual`` has no limits. ``RaftNode/triggerSnapshot(timeout:)`` works with any

@@ -46,6 +46,9 @@ package struct NodeEnvironment: Sendable {
     package var isWitness = false
     /// Whether it holds an application or actors.
     package var isApplication = false
+    /// Whether only a majority decides between different states, and nothing is sealed. The key-value server is deterministic, so
+    /// a difference there is faulty memory, perhaps the leader's.
+    package var trustsMajority = false
     /// Whether ``CommitWaiters`` hears of everyone who waits for an entry. That is not so for a program's own state machine,
     /// which may act on each command that it applies.
     package var knowsAllWaiters = false

@@ -75,10 +75,11 @@ public struct NodeStatus: Sendable {
     var takenBack: [UInt64] = []
     /// On a leader: the leadership transfer in progress, or nil. At most one heartbeat interval old.
     public var transfer: TransferStatus?
-    /// On a leader: the members whose state differs from the majority's although they have applied the same entries. If
-    /// no state has a majority, all compared members. Needs a `Codable` state or a ``StateMachine/stateDigest``. At
-    /// most one heartbeat interval old; empty on every other node.
+    /// On a leader: the members whose answers or state differ although they have applied the same entries. While it is not
+    /// decided which state wins, all compared members. At most one heartbeat interval old; empty on every other node.
     public var differingMembers: [NodeID] = []
+    /// Why the cluster takes no writes after members have differed, with the ways on; nil if it takes them.
+    public var writeStop: String?
     /// On a leader: the last entry at which it compared the states of at least two members; 0 if it has compared none.
     public var comparedIndex: LogIndex = 0
     /// Set while the disk that holds the log is full or nearly full. As a leader, the node then refuses commands.
@@ -112,6 +113,9 @@ public struct NodeStatus: Sendable {
         let reason = state.noLeaderReason
         if reason != nil || noLeaderReason != nil { noLeaderReason = reason }
         if state.contradictedCommit != nil, stopReason == nil { stopReason = state.contradiction }
+        if state.seals.copyThrough > 0 || writeStop != nil {
+            writeStop = state.seals.stop?.text(field: state.differingField)
+        }
         isResting = state.isResting
         if (logShortage == nil) != (state.room.ofDisk == nil) { logShortage = state.room.ofDisk }
     }

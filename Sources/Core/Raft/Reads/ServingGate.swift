@@ -9,7 +9,7 @@ package final class ServingGate: Sendable {
         /// Serve once this entry is applied.
         case floor(LogIndex)
         /// Serve nothing until ``repaired``.
-        case outvoted
+        case outvoted(StateDifference)
         case repaired
         /// Serve nothing, until this is set to nil.
         case removed(Removal?)
@@ -26,6 +26,7 @@ package final class ServingGate: Sendable {
         var floor = UInt64.max
         var hold: String?
         var removal: Removal?
+        var difference: StateDifference?
     }
 
     private let id: NodeID
@@ -76,7 +77,7 @@ package final class ServingGate: Sendable {
 
     private var obstacle: String {
         if removal != nil { return "it was removed from the cluster" }
-        if isOutvoted { return "its state differs from that of most members, and it waits for the leader's snapshot" }
+        if let difference = wanted.withLock({ $0.difference }) { return difference.reason(of: id) }
         if let hold = wanted.withLock({ $0.hold }) { return hold }
         if let text = explanation.withLock({ $0 }) { return text }
         let floor = floor.load(ordering: .acquiring)
@@ -88,7 +89,7 @@ package final class ServingGate: Sendable {
         RaftError(.unavailable, "node \(id) serves no clients: \(obstacle); ask another member, or try again soon")
     }
 
-    /// Sets who is told when the state is outvoted, and when it has been replaced. Runs on the node's loop.
+    /// Sets who is told of a difference that outlasts a restart, and of the end of any. Runs on the node's loop.
     package func onVerdict(_ body: @escaping @Sendable (_ isOutvoted: Bool) -> Void) { verdicts.set(body) }
 
     /// Adds an observer of the node's removal. Runs on the node's loop.
@@ -102,7 +103,8 @@ package final class ServingGate: Sendable {
     private func change(_ body: (inout Wanted) -> Void) {
         wanted.withLock { wanted in
             body(&wanted)
-            let isClosed = wanted.hold != nil || wanted.removal != nil
+            let isClosed = wanted.hold != nil || wanted.removal != nil || wanted.difference != nil
+            isWrong.store(wanted.difference != nil, ordering: .releasing)
             floor.store(isClosed ? .max : wanted.floor, ordering: .releasing)
         }
     }
@@ -114,19 +116,32 @@ package final class ServingGate: Sendable {
 
     func begin(_ past: StateFloor.Past) {
         isFounding.store(past == .founding, ordering: .releasing)
-        isWrong.store(past == .outvoted, ordering: .releasing)
+        if past == .outvoted { change { $0.difference = .recorded } }
+    }
+
+    /// Closes the gate on the thread that has found a difference, before the node hears of it.
+    func close(for difference: StateDifference, telling node: MessageQueue<Message>) {
+        close(for: difference)
+        node.post(.local(.seals(.differs(difference))))
+    }
+
+    private func close(for difference: StateDifference) {
+        isFounding.store(false, ordering: .releasing)
+        change {
+            $0.difference = difference
+            $0.floor = .max
+        }
     }
 
     func set(_ setting: Setting) {
         switch setting {
         case .floor(let index): change { $0.floor = index.rawValue }
-        case .outvoted:
-            begin(.outvoted)
-            change { $0.floor = .max }
-            verdicts(true)
+        case .outvoted(let difference):
+            close(for: difference)
+            if difference.outlastsRestart { verdicts(true) }
         case .repaired:
             verdicts(false)
-            begin(.withinLog)
+            change { $0.difference = nil }
         case .removed(let removal):
             change { $0.removal = removal }
             guard removal != nil else { return }

@@ -71,7 +71,10 @@ extension NodeState {
     mutating func beginFloor(isFounding: Bool) -> StateFloor.Past {
         let past = isFounding && isPristine ? .founding : settings.environment.past
         floor = StateFloor(past, logEnd: log.last.index)
-        if past == .outvoted { repair = .waiting }
+        if past == .outvoted {
+            repair = .waiting
+            difference = .recorded
+        }
         return past
     }
 

@@ -288,13 +288,14 @@ enum Following {
         var reply = HeartbeatReply(
             term: state.currentTerm, stream: request.stream, round: request.round, isRejected: false,
             mark: state.freshness.mark(now: state.now, spacing: state.markSpacing), isFull: state.room.ofDisk != nil,
-            digest: state.digests.newest,
+            digest: state.comparableDigest,
             zone: state.namedZone,
             acceptsRelayed: path.isReusable)
         reply.hasChangedZone = state.zoneSetting == .changed
         reply.isWitness = state.settings.environment.isWitness
         reply.isTrapped = state.room.trap != nil
         reply.neededState = state.neededState
+        reply.state = state.stateReport
         reply.lastApplied = state.lastApplied
         reply.pauseMilliseconds = state.pauses.longestMilliseconds(now: state.now)
         if let budget = state.stateBudget {

@@ -41,7 +41,9 @@ enum Housekeeping {
         switch request {
         case .initialize:
             return nil
-        case .transfer(_, let call):
+        case .acceptState(let call):
+            state.requestAcceptance(call, &effects)
+        case .transfer(_, let call), .resumeWrites(let call):
             effects.add(.fail([call], state.notLeader()))
         case .changeMembership(let order):
             effects.add(.fail([order.call], state.notLeader()))
@@ -92,6 +94,8 @@ enum Housekeeping {
         case .digested(let digest):
             // A witness lacks the data, so its state differs from that of the others.
             if !state.settings.environment.isWitness { state.digests.note(digest) }
+        case .seals(let event):
+            state.note(event, &effects)
         case .writeFailed(let error), .applyFailed(let error):
             return .become(.stopped(error))
         case .logRoom(let shortage):

@@ -77,12 +77,12 @@ enum Snapshotting {
         guard state.snapshots.isEnabled else { return }
         guard case .none = state.repair else {
             let calls = state.snapshots.takeRequests()
-            if !calls.isEmpty { effects.add(.fail(calls, unable("its state differs from that of most members"))) }
+            if !calls.isEmpty { effects.add(.fail(calls, unable("its state differs"))) }
             return
         }
         build(&state, &effects)
         // The log and the older snapshots are all that is left of a snapshot that cannot be read.
-        guard state.snapshots.damaged == nil else { return }
+        guard state.snapshots.damaged == nil, !state.hasUnsealedSnapshot else { return }
         purge(&state, held: held, lagging: lagging, &effects)
         prune(&state, &effects)
     }
@@ -123,8 +123,10 @@ enum Snapshotting {
         }
         // A start from an older snapshot is behind the damaged one, and a snapshot of that state would not replace it.
         guard state.snapshots.mayBegin(state.now), applied > 0, applied >= from else { return }
+        // Snapshots that follow each other faster than seals would never allow a purge.
+        guard isWanted || !state.hasUnsealedSnapshot else { return }
         guard
-            isWanted || state.lastSkipped(through: applied) > from || makesRoom(state)
+            isWanted || state.lastSkipped(through: applied) > from || makesRoom(state) || state.mustKeepStoppedState
                 || state.settings.snapshotPolicy.isDue(
                     entries: applied.distance(above: from), bytes: state.log.bytes(after: from, through: applied),
                     stateBytes: newest?.byteCount ?? 0, age: state.now - state.snapshots.since,

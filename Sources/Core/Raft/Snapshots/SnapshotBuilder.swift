@@ -34,7 +34,7 @@ final class SnapshotBuilder: Sendable {
     /// All that a snapshot holds.
     struct Source: Sendable {
         let view: StateSnapshot
-        let sessions: SessionTable
+        let front: SnapshotFront
         let last: LogID
         let configuration: ClusterConfiguration
         let configurationID: LogID
@@ -108,8 +108,7 @@ final class SnapshotBuilder: Sendable {
         _ number: UInt64, _ id: SnapshotID, _ source: Source, begin: () throws -> any SnapshotWriter
     ) throws -> SnapshotManifest {
         try check(number)
-        // The sessions come before the state. The manifest says where the state begins.
-        let front = source.sessions.encoded
+        let front = source.front.encoded
         let writer = try begin()
         do {
             if !front.isEmpty { try writer.write(front[...]) }

@@ -27,7 +27,7 @@ public struct SnapshotManifest: Hashable, Sendable {
     public var byteCount: UInt64
     /// The CRC-32C of these bytes.
     public var checksum: UInt32
-    /// The number of bytes, at the beginning, that hold the client sessions. The rest is the state of the state
+    /// The number of bytes, at the beginning, that hold the ``SnapshotFront``. The rest is the state of the state
     /// machine.
     package var sessionBytes: UInt64
 

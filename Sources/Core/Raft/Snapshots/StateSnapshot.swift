@@ -58,9 +58,9 @@ public struct SnapshotContents {
         return bytes
     }
 
-    /// Removes the client sessions from the beginning. They are not part of the state machine's state.
-    mutating func takeSessions() throws -> SessionTable {
-        try SessionTable(decoding: try take(Int(clamping: reader.manifest.sessionBytes)))
+    /// Removes what is not part of the state machine's state from the beginning.
+    mutating func takeFront() throws -> SnapshotFront {
+        try SnapshotFront(decoding: try take(Int(clamping: reader.manifest.sessionBytes)))
     }
 
     /// Returns the next `count` bytes, or fewer at the end. With `keeping`, they are also returned by the next read.

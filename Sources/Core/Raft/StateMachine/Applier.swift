@@ -7,12 +7,13 @@ internal import Logging
 /// through the leader. It runs on the node's loop if the state machine is inline, else on the apply loop. The Supervisor
 /// starts it, and it ends with the node.
 ///
-/// Sessions, traps, digests and replay checks are parts with their own state, which see this actor only as an
+/// Sessions, traps, seals, digests and replay checks are parts with their own state, which see this actor only as an
 /// ``ApplierContext``. This file decides when each of them is called.
 ///
 /// Invariants:
 /// - It never applies a run before its predecessor.
 /// - It never continues after the state machine has thrown an error, except ``RunPostponed``.
+/// - It answers no caller and no read from a state that is known to differ.
 /// - It never applies for long without reading its mailbox: callers, reads and a stop do not wait for a backlog.
 actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext {
     nonisolated let unownedExecutor: UnownedSerialExecutor
@@ -87,6 +88,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private nonisolated let publishedSessions: PublishedSessions
     nonisolated let forwardedWrites: any ForwardedWritesProtocol
     @exclusivity(unchecked) private var trapped: TrappedEntries
+    private let seals: SealChecker
+    private let takeSentMessages = Machine.machineHooks?.takeSentMessages
     private let digester: StateDigester
     private let replayChecker: ReplayChecker?
     private let appliedMembers = AppliedMembers(of: Machine.self)
@@ -107,7 +110,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         failedCommand = FailedCommand(
             marks: settings.environment.applyMarks, cluster: settings.cluster, isNamed: traps != nil)
         publishedSessions = PublishedSessions()
-        sessions = AppliedSessions(settings, published: publishedSessions, failedCommand: failedCommand)
+        let sessions = AppliedSessions<Machine>(settings, published: publishedSessions, failedCommand: failedCommand)
+        seals = SealChecker(settings, hasCodec: sessions.hasCodec)
+        self.sessions = sessions
         forwardedWrites = ForwardedWrites<Machine>(settings, traps: traps)
         trapped = TrappedEntries(skipped: settings.skippedEntries, passed: passedEntries)
         digester = StateDigester(for: Machine.self, settings, builder: builder)
@@ -148,6 +153,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
     nonisolated func sweepSessions() { mailbox.post(.sweepSessions) }
     nonisolated func digestState() { mailbox.post(.digestState) }
+    nonisolated func seal(in term: Term, reaching wanted: LogIndex) { mailbox.post(.seal(in: term, reaching: wanted)) }
+    nonisolated func sealNow(in term: Term) { onLoop { $0.seals.seal(in: term, reaching: 0, of: $0) } }
+    nonisolated func acceptState(through index: LogIndex) { mailbox.post(.acceptState(through: index)) }
+    nonisolated func reopen() { mailbox.post(.continueApplying) }
     nonisolated func serve(_ reads: [PendingCall], at index: LogIndex) {
         if !mailbox.post(.serve(reads, at: index)) {
             for call in reads { call.fail(RaftError(.stopped, "the node has stopped")) }
@@ -231,6 +240,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .continueApplying: hasPostedContinuation = false
             case .retryRun: isPaused = false
             case .digestState: if isOpen, isRunning { digester.digest(in: self) }
+            case .seal(let term, let wanted): if isOpen, isRunning { seals.seal(in: term, reaching: wanted, of: self) }
+            case .acceptState(let index):
+                seals.accept(through: index)
+                node.post(.local(.seals(.accepted)))
             case .sweepSessions: if isOpen, isRunning { sessions.sweep(in: self) }
             case .close(let done): end(done)
             }
@@ -259,10 +272,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
             clusterGenerationID = start.clusterGenerationID
+            seals.begin(start, in: self)
             try trapped.begin(isStart: true, in: self)
             try replayChecker?.begin(start, firstTrap: trapped.nextIndex, in: self)
             digester.digest(in: self)
             settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
+            let standing = seals.firstReport()
+            start.findings.withLock { $0.seals = standing }
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
             failure = error
@@ -275,7 +291,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private func beginBuild(_ id: SnapshotID) {
         // A member that began between an entry and its retries would not know that those are passed over, too.
         guard let builder, failure == nil, isOpen, !isClosed, !isInstalling, trapped.lastPassed <= lastApplied,
-            let configuration
+            !gate.isOutvoted, let configuration
         else {
             node.post(.local(.snapshotFailed(id, .snapshotUntimely)))
             return
@@ -296,13 +312,14 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let state =
             isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
         let view = StateSnapshot { [traps] sink in try traps.runOnState(.savingState) { try state.write(to: sink) } }
-        let sessions = isEmpty ? SessionTable() : sessions.table
+        var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
+        if clusterVersion >= .seals { front.seals = seals.encoded(through: lastApplied) }
         return SnapshotBuilder.Source(
-            view: view, sessions: sessions, last: lastAppliedID, configuration: configuration, configurationID: id,
+            view: view, front: front, last: lastAppliedID, configuration: configuration, configurationID: id,
             clusterGenerationID: clusterGenerationID)
     }
 
-    /// Keeps an application's state before a repair replaces it. Clients may have got replies from it.
+    /// Keeps a program's state before a repair replaces it. Clients may have got replies from it.
     private func setStateAside(for replacement: SnapshotManifest) {
         guard let configuration else { return }
         builder?.setAside(replacement.id, logger: logger) {
@@ -331,7 +348,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         guard failure == nil, !isClosed else { return }
         let repair = digester.beginRepair(through: manifest.last, in: self)
         guard failure == nil else { return }
-        if gate.isOutvoted, settings.environment.isApplication { setStateAside(for: manifest) }
+        let isClosedProgram = gate.isOutvoted && !settings.environment.trustsMajority
+        if isClosedProgram, machine.lastApplied == nil { setStateAside(for: manifest) }
         do {
             var contents = SnapshotContents(try result.get())
             try restore(&contents, through: manifest.last, isStart: false)
@@ -339,6 +357,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             // The pause is long, because each attempt fills the disk.
             return awaitRoom(
                 for: "\(manifest)", error, .seconds(10), then: .restore(manifest, result, installs: installs))
+        } catch  where isClosedProgram {
+            // A later build may have written it. This member's vote is still needed.
+            let text = "cannot restore the state that matches; update this member: \(error)"
+            return gate.close(for: StateDifference(text), telling: node)
         } catch {
             return fail(RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
         }
@@ -356,13 +378,15 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if let repair { digester.finish(repair, in: self) }
     }
 
-    /// Restores a snapshot, which has the sessions before the state machine's state.
+    /// Restores a snapshot, which has its front before the state machine's state.
     private func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
         contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
-        let table = try contents.takeSessions()
+        let front = try contents.takeFront()
+        let table = front.sessions
         try traps.runOnState(.restoringState) { try machine.restore(&contents, through: last, sessions: table.records) }
         localProperties.restore(&machine)
         sessions.restore(table, through: last.index, isStart: isStart)
+        try seals.restore(front.seals, through: last.index, in: self)
     }
 
     // MARK: Applying
@@ -490,14 +514,32 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         traps?.noteApplied(through: through.index)
         lastApplied = through.index
         lastAppliedID = through
-        if through.index.rawValue % StateDigest.spacing == 0 { digester.digest(in: self) }
+        let wasSealing = clusterVersion >= .seals
         noteConfigurations(entries)
+        if run != nil || takeSentMessages != nil || entries.contains(where: \.mayHoldBlanks) || !wasSealing {
+            checkSeals(entries, hasReplies: run != nil, wasSealing: wasSealing)
+        }
+        if through.index.rawValue % StateDigest.spacing == 0 { digester.digest(in: self) }
         if settings.environment.applyObserver != nil { showToObserver(entries) }
         guard !calls.isEmpty || run != nil else { return }
+        guard !gate.isOutvoted else {
+            for (_, call) in calls { call.fail(.differsAfterApplying) }
+            return
+        }
         WakeupBatch.begin()
         if let run { sessions.resume(calls, entries, run, outputs: outputs) } else { resume(calls, entries) }
         calls.last?.call.endRun()
         if sessions.hasLargeReplies { sessions.limitReplies(in: self) }
+    }
+
+    private func checkSeals(_ entries: [EntryBatch], hasReplies: Bool, wasSealing: Bool) {
+        seals.add(replies: hasReplies ? sessions.replyHashes : [], messages: takeSentMessages?(&machine) ?? [])
+        if !wasSealing {
+            // Seals begin after the entry that has raised the version, wherever the runs end.
+            seals.forget(through: clusterVersion >= .seals ? configuration?.id.index ?? lastApplied : lastApplied)
+        }
+        seals.readNotes(in: entries, of: self)
+        seals.report(to: node)
     }
 
     private func commandBatch(_ entries: [EntryBatch]) -> CommandBatch<Machine.Command> {
@@ -548,7 +590,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 for call in calls where !node.post(.client(.read(call, .local))) {
                     call.fail(RaftError(.stopped, "the node has stopped"))
                 }
-            } else if index <= lastApplied {
+            } else if index <= lastApplied, !gate.isOutvoted {
                 WakeupBatch.begin()
                 for call in calls where call.claim() {
                     unsafeDowncast(call, to: PendingStateRead<Machine>.self).serve(machine, at: lastApplied)
@@ -613,7 +655,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .readSessions(let done): done(SessionTable())
             case .open(_, let done): done(.failure(stopped))
             case .close(let done): done(nil)
-            case .loaded, .install, .restore, .sweepSessions, .digestState, .continueApplying, .retryRun: break
+            case .loaded, .install, .restore, .sweepSessions, .digestState, .seal, .acceptState, .continueApplying,
+                .retryRun:
+                break
             }
         }
     }
@@ -794,6 +838,13 @@ extension RaftError {
         RaftError(
             .outcomeUnknown,
             "the node stopped before it applied the command; it is committed, so other members may apply it",
+            outcome: .unknown)
+    }
+
+    fileprivate static var differsAfterApplying: RaftError {
+        RaftError(
+            .outcomeUnknown,
+            "the command is committed, but the state of this node differs, so its result does not count",
             outcome: .unknown)
     }
 }

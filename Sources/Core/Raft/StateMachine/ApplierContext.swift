@@ -2,7 +2,7 @@ internal import Logging
 
 /// All that the parts of an ``Applier`` can see of it, and ask of it.
 ///
-/// The parts are ``AppliedSessions``, ``TrappedEntries``, ``StateDigester`` and ``ReplayChecker``. Each keeps its state
+/// The parts are ``AppliedSessions``, ``TrappedEntries``, ``SealChecker``, ``StateDigester`` and ``ReplayChecker``. Each keeps its state
 /// private, and none knows another. The Applier passes itself as an `isolated` argument, so a part needs neither a lock
 /// nor a reference to its owner.
 ///

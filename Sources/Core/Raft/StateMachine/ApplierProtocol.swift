@@ -32,6 +32,14 @@ protocol ApplierProtocol: AnyObject, Sendable {
     func sweepSessions()
     /// Takes a digest of the current state. The node receives `.digested` if the state machine has digests.
     func digestState()
+    /// Makes a seal, if one is due. The node receives ``SealEvent/made(_:through:in:)``.
+    func seal(in term: Term, reaching wanted: LogIndex)
+    /// The same at once. Call it on the Applier's loop.
+    func sealNow(in term: Term)
+    /// Ignores the seals through this entry. The node receives ``SealEvent/accepted``.
+    func acceptState(through index: LogIndex)
+    /// Serves the reads that have waited while the replica was closed.
+    func reopen()
     /// Serves reads once everything through `index` is applied.
     func serve(_ reads: [PendingCall], at index: LogIndex)
     /// Closes the state machine after the messages received so far. `done` is called on the Applier's loop.
@@ -53,8 +61,15 @@ struct ApplierStart: Sendable {
     var configurations: [(id: LogID, configuration: ClusterConfiguration)] = []
     var clusterGenerationID: UInt64?
     var incarnation = Incarnation(rawValue: 0)
-    /// Filled in by the Applier: the snapshots that it could not restore, and lines for the log.
-    let findings = Locked<(unusable: [SnapshotID], warnings: [String])>(([], []))
+    let findings = Locked(Findings())
+
+    /// What the Applier has found at its start.
+    struct Findings: Sendable {
+        /// The snapshots that it could not restore.
+        var unusable: [SnapshotID] = []
+        var warnings: [String] = []
+        var seals = SealStanding()
+    }
 }
 
 /// A caller that reads the state machine. The read runs where the state machine runs.
@@ -87,6 +102,8 @@ enum ApplierMessage: Sendable {
     case readSessions(@Sendable (SessionTable) -> Void)
     case sweepSessions
     case digestState
+    case seal(in: Term, reaching: LogIndex)
+    case acceptState(through: LogIndex)
     case continueApplying
     /// The pause after a lack of room is over.
     case retryRun

@@ -20,6 +20,8 @@ public struct MachineHooks<Machine: StateMachine> {
     package let migrationVersions: () -> [UInt32]
     /// Migrates a state that nobody uses to the version of the settings, and returns what is wrong with the result.
     package let rehearseMigrations: (Machine, _ after: UInt32, Configuration) -> String?
+    /// Takes who has messaged whom since the last call; nil unless the state machine holds actors.
+    package let takeSentMessages: ((inout Machine) -> [SealPart])?
 
     package init(
         codedState: @escaping (Machine) -> CodedState?,
@@ -28,7 +30,8 @@ public struct MachineHooks<Machine: StateMachine> {
         shownCommand: @escaping (Machine.Command) -> any Sendable,
         programOutput: @escaping (Machine.Output) -> any Sendable,
         migrationVersions: @escaping () -> [UInt32],
-        rehearseMigrations: @escaping (Machine, _ after: UInt32, Configuration) -> String?
+        rehearseMigrations: @escaping (Machine, _ after: UInt32, Configuration) -> String?,
+        takeSentMessages: ((inout Machine) -> [SealPart])?
     ) {
         self.codedState = codedState
         self.programState = programState
@@ -37,6 +40,7 @@ public struct MachineHooks<Machine: StateMachine> {
         self.programOutput = programOutput
         self.migrationVersions = migrationVersions
         self.rehearseMigrations = rehearseMigrations
+        self.takeSentMessages = takeSentMessages
     }
 }
 

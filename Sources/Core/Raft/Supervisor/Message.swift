@@ -28,11 +28,13 @@ enum Message: Sendable {
         indirect case changeMembership(PendingMembershipChange)
         case triggerSnapshot(PendingSnapshot)
         case pushSnapshot(to: NodeID?, PendingSnapshot)
+        case resumeWrites(PendingCompletion)
+        case acceptState(PendingCompletion)
         case stop(PendingCompletion?)
 
         var call: PendingCall? {
             switch self {
-            case .initialize(_, let call), .transfer(_, let call): call
+            case .initialize(_, let call), .transfer(_, let call), .resumeWrites(let call), .acceptState(let call): call
             case .changeMembership(let order): order.call
             case .triggerSnapshot(let call), .pushSnapshot(_, let call): call
             case .stop(let call): call
@@ -76,6 +78,7 @@ enum Message: Sendable {
         case applied(through: LogIndex)
         /// The digest of the state machine's state after some entry.
         case digested(StateDigest)
+        indirect case seals(SealEvent)
         case applyFailed(RaftError)
         /// Callers have begun or ceased to wait for new entries at this node.
         case commitWaiters(arePresent: Bool)

@@ -181,7 +181,7 @@ public struct HeartbeatRequest: Hashable, Sendable {
     package var missingLinks: [BrokenLink]?
     /// Whether the leader will send no more heartbeats for as long as nothing happens.
     package var rests = false
-    /// A digest of the receiver that differs from that of a majority of the voters.
+    /// A digest of the receiver that has lost against that of a majority, or of the leader.
     package var outvoted: StateDigest?
 
     /// A member that needs a snapshot.
@@ -262,6 +262,7 @@ public struct HeartbeatReply: Hashable, Sendable {
     package var wallClock: Int64 = 0
     /// Set if the sender's state is outvoted: it asks for a snapshot that includes this entry.
     package var neededState: LogIndex?
+    package var state = StateReport()
     package init(
         term: Term, stream: StreamID, round: UInt64, isRejected: Bool, mark: UInt64 = 0, isFull: Bool = false,
         digest: StateDigest? = nil, zone: String? = nil, acceptsRelayed: Bool = false

@@ -177,7 +177,7 @@ extension ActorGroup {
         MachineHooks(
             codedState: { $0.codedState }, programState: { $0 }, forEachAddedField: { _, _ in }, shownCommand: { $0 },
             programOutput: { $0.programValue },
-            migrationVersions: { [] }, rehearseMigrations: { _, _, _ in nil })
+            migrationVersions: { [] }, rehearseMigrations: { _, _, _ in nil }, takeSentMessages: nil)
     }
 
     /// The tables look like objects and hide their types, but are values. So this begins with the description of a plain value.

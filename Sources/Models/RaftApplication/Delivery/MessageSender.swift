@@ -92,6 +92,7 @@ final class MessageSender<Machine: ReplicatedApplication>: Sendable {
     private func log(_ unlogged: UnloggedMessages, in term: Term) {
         let wasLogging = withRules(of: term) { exchange(&$0.isLogging, with: true) }
         guard wasLogging == false else { return }
+        node?.sealBeforeRecord(in: term)
         let commands = unlogged.records(limit: receiver.maximumCommandBytes).map {
             EncodedCommand(DeliveryEntry.record($0).command, requiredVersion: 0, session: nil)
         }

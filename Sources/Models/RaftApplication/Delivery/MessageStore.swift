@@ -35,6 +35,8 @@ struct MessageStore: Sendable {
     private(set) var gapCount = 0
     /// Whoever applies the entries takes and reports them.
     var mismatches: [MessageRecord.Mismatch] = []
+    /// Who has messaged whom. The Applier takes it after each run, for the next seal.
+    var sent: [SealPart] = []
 
     var isEmpty: Bool { outboxes.isEmpty && inboxes.isEmpty && hasShortForm }
     /// The messages that the group has sent, and that are not known to have arrived.
@@ -85,7 +87,7 @@ struct MessageStore: Sendable {
     /// Puts a message on its way, without any check.
     mutating func enqueue(_ message: AddressedMessage, on route: MessageRoute, in entry: Stamp) {
         guard entry.logsMessages else { return enqueue(unlogged: message, on: route, in: entry) }
-        unlogged.append(message, on: route, in: entry)
+        sent.append(SealPart(unlogged.append(message, on: route, in: entry), in: entry.id.index))
     }
 
     /// Puts the leader's messages into the outboxes, in the place of those that this replica has computed.

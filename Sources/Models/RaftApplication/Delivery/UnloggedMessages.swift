@@ -6,9 +6,6 @@ internal import Raft
 /// A faulty actor may send other messages on each replica and in each replay. So nothing here is numbered by its place in
 /// the queue. The ``Key`` of a message depends only on its own sender, and a correct actor's message has the same one
 /// everywhere. Records cover consecutive ranges of keys, so exactly one has that message, whichever leaders write them.
-///
-/// If all replicas replay at once, two kinds of divergence can go unnoticed: a change in the contents of a message, and
-/// messages after the last logged one.
 struct UnloggedMessages: Sendable {
     /// The order of the messages. It does not depend on the order in which one entry sends to different receivers.
     struct Key: Equatable, Comparable {
@@ -52,13 +49,16 @@ struct UnloggedMessages: Sendable {
 
     var isUnused: Bool { size.count == 0 && loggedThrough == Key() }
 
-    mutating func append(_ message: AddressedMessage, on route: MessageRoute, in entry: MessageStore.Stamp) {
+    /// Returns the message's ``AddressedMessage/pair``.
+    @discardableResult
+    mutating func append(_ message: AddressedMessage, on route: MessageRoute, in entry: MessageStore.Stamp) -> UInt64 {
         if newest.last?.key.index != entry.id.index { sortNewest() }
         let item = Item(
             key: Key(index: entry.id.index, pair: message.pair), sender: message.sender.stableHash,
             message: MessageRecord.Message(route: route, entry: entry.id, time: entry.time, bytes: message.encoded))
         newest.append(item)
         count(item)
+        return item.key.pair
     }
 
     /// Removes and returns the messages that a record covers. Nil if it does not follow the last one, and must be ignored.

@@ -23,6 +23,7 @@ final class EffectRecorder<Machine: ReplicatedApplication>: Sendable {
     func act(on context: ApplicationContext<Machine>, in term: Term) {
         guard context.effects.count > 0, context.effects.hasUnlogged else { return }
         guard recordingTerm.withLock({ exchange(&$0, with: term) }) != term else { return }
+        node?.sealBeforeRecord(in: term)
         let effects = context.effects
         let applied = context.entry.index
         let traps = node?.traps

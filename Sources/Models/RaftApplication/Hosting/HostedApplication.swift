@@ -222,7 +222,8 @@ extension HostedApplication {
             forEachAddedField: { $0.forEachAddedField($1) }, shownCommand: { $0.programValue },
             programOutput: { $0.value.map { Machine.machineHooks?.programOutput($0) ?? $0 } ?? () },
             migrationVersions: { Machine.migrations.map(\.version) },
-            rehearseMigrations: { $0.application.faultOfMigrations(after: $1, $2) })
+            rehearseMigrations: { $0.application.faultOfMigrations(after: $1, $2) },
+            takeSentMessages: Machine.actorHooks == nil ? nil : { exchange(&$0.context.messageStore.sent, with: []) })
     }
 
     private var codedState: CodedState? {

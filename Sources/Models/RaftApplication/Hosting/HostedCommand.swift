@@ -40,6 +40,15 @@ enum Envelope {
         put(caller: caller, into: &bytes)
     }
 
+    /// What the program has returned, without what ``beginOutput(for:in:)`` has written.
+    static func value(ofOutput bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        let callerOffset = 7
+        guard bytes.count >= callerOffset, bytes[0] == 0xFE else { return bytes }
+        let callerCount = Int(bytes.loadUnaligned(fromByteOffset: callerOffset - 2, as: UInt16.self).littleEndian)
+        let start = callerOffset + callerCount
+        return start <= bytes.count ? UnsafeRawBufferPointer(rebasing: bytes[start...]) : bytes
+    }
+
     static var foreignSession: RaftError { RaftError(.notAuthorized, "the session belongs to another caller") }
 
     static func put(caller: String?, into bytes: inout [UInt8]) {

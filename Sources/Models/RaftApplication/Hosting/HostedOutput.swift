@@ -36,7 +36,7 @@ package struct HostedOutput<Output: Sendable>: Sendable {
 extension HostedOutput: ComposedOutput {
     package static var codec: Any? {
         guard let own = OutputCodec<Output>.found else { return nil }
-        return OutputCodec<Self> { output, bytes in
+        var codec = OutputCodec<Self> { output, bytes in
             switch output.content {
             case .bare: break
             case .output(let caller): Envelope.beginOutput(for: caller, in: &bytes)
@@ -52,6 +52,8 @@ extension HostedOutput: ComposedOutput {
                 return Self(try own.decode(rest.rest), caller: caller)
             }
         }
+        codec.hash = { own.hash(Envelope.value(ofOutput: $0)) }
+        return codec
     }
 }
 

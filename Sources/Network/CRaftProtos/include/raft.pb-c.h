@@ -416,7 +416,7 @@ struct  Raft__Peer__V1__HeartbeatRequest
   size_t n_stored;
   uint64_t *stored;
   /*
-   * A digest of the receiver that differs from that of a majority of the voters; index 0 for none.
+   * A digest of the receiver that has lost against that of a majority, or of the leader; index 0 for none.
    */
   uint64_t outvoted_index;
   uint64_t outvoted_digest;
@@ -539,10 +539,34 @@ struct  Raft__Peer__V1__HeartbeatReply
    * During a probation: how many of the node's links to voters failed again and again while it led.
    */
   uint32_t failed_links;
+  /*
+   * Tells the builds of a program apart.
+   */
+  uint64_t build;
+  /*
+   * The first entry whose answer the node has not seen sealed; 0 for none.
+   */
+  uint64_t unsealed_from;
+  /*
+   * Why the node is closed; empty if it is not.
+   */
+  char *difference;
+  /*
+   * Whether another build has given the answers that the node does not.
+   */
+  protobuf_c_boolean differs_from_other_build;
+  /*
+   * Whether an operator has accepted the state of this closed node, so that it should lead.
+   */
+  protobuf_c_boolean offers_state;
+  /*
+   * During a stop of writes: where the node's replaced state differed.
+   */
+  char *differing_field;
 };
 #define RAFT__PEER__V1__HEARTBEAT_REPLY__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__heartbeat_reply__descriptor) \
-    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0 }
+    , 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, 0, 0, 0, 0, 0,NULL, 0, 0, 0,NULL, 0,NULL, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Peer__V1__TimeoutNowRequest

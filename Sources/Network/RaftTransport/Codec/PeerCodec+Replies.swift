@@ -79,7 +79,7 @@ extension PeerCodec {
                     missing.withUnsafeMutableBufferPointer { missing in
                         body.missing_peers = missing.baseAddress
                         body.n_missing_peers = missing.count
-                        pack(body, adding: heartbeat.roundTrips, to: &bytes)
+                        pack(body, adding: heartbeat.state, heartbeat.roundTrips, to: &bytes)
                     }
                 }
             }
@@ -118,6 +118,38 @@ extension PeerCodec {
             pack(&body, as: RAFT__PEER__V1__PEER_REPLY__BODY_READ_INDEX, to: &bytes)
         case .forward(let forward): encode(forward, to: &bytes)
         }
+    }
+
+    private static func pack(
+        _ body: Raft__Peer__V1__HeartbeatReply, adding state: StateReport, _ roundTrips: QuorumDistances.Report,
+        to bytes: inout [UInt8]
+    ) {
+        var body = body
+        body.build = state.build
+        body.unsealed_from = state.unsealedFrom?.rawValue ?? 0
+        body.differs_from_other_build = state.difference?.isFromOtherBuild == true ? 1 : 0
+        body.offers_state = state.isOffered ? 1 : 0
+        var difference = state.difference.map { Array($0.text.utf8CString) } ?? []
+        var field = state.field.map { Array($0.cut(toBytes: StateDifference.maximumTextBytes).utf8CString) } ?? []
+        difference.withUnsafeMutableBufferPointer { difference in
+            if !difference.isEmpty { body.difference = difference.baseAddress }
+            field.withUnsafeMutableBufferPointer { field in
+                if !field.isEmpty { body.differing_field = field.baseAddress }
+                pack(body, adding: roundTrips, to: &bytes)
+            }
+        }
+    }
+
+    private static func stateReport(in body: Raft__Peer__V1__HeartbeatReply) -> StateReport {
+        var report = StateReport(
+            build: body.build, unsealedFrom: body.unsealed_from == 0 ? nil : LogIndex(body.unsealed_from))
+        let difference = ProtobufCodec.string(body.difference)
+        if !difference.isEmpty { report.difference = StateDifference(difference) }
+        report.difference?.isFromOtherBuild = body.differs_from_other_build != 0
+        report.isOffered = body.offers_state != 0
+        let field = ProtobufCodec.string(body.differing_field)
+        if !field.isEmpty { report.field = field.cut(toBytes: StateDifference.maximumTextBytes) }
+        return report
     }
 
     private static func pack(
@@ -220,6 +252,7 @@ extension PeerCodec {
                 reply.failedLinkCount = UInt8(clamping: body.failed_links)
                 reply.wallClock = body.wall_clock
                 if body.needed_state != 0 { reply.neededState = LogIndex(body.needed_state) }
+                reply.state = stateReport(in: body)
                 if body.has_last_applied != 0 { reply.lastApplied = LogIndex(body.last_applied) }
                 (reply.isBacklogged, reply.capacity) = (body.is_backlogged != 0, body.capacity)
                 guard body.n_reached <= ClusterConfiguration.maximumMemberCount else { throw refuse("reached") }

@@ -27,7 +27,7 @@ public func withActorHost<Service: ActorService, Value: Sendable>(
 ) async throws -> Value {
     var settings = try ProcessSettings(host: id, directory: directory, listen: listen, tls: tls, hosts: hosts, options)
     {
-        ($0.applicationVersion, $0.replacesOutvotedState) = (service.version, true)
+        $0.applicationVersion = service.version
         configure(&$0)
     }
     if bootstrap { settings.origin = .bootstrap }

@@ -12,7 +12,6 @@ struct HostPlan {
     {
         var options = HostOptions()
         serve = try ServePlan(.host, values) { plan in
-            plan.process.node.replacesOutvotedState = true
             defaults(&options, &plan.process.node)
             plan.process.options = options.process
             plan.process.acceptsUnlistedHosts = options.acceptsUnlistedHosts

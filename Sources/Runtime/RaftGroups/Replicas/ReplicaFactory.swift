@@ -46,9 +46,7 @@ struct ReplicaFactory<Machine: StateMachine>: HostPart {
             logger.warning("entry \(id) of group \(replica.name) is skipped; every member must skip it")
         }
         configuration.environment.share = share
-        if memory[isOutvoted: replica.incarnation], template.replacesOutvotedState {
-            configuration.environment.past = .outvoted
-        }
+        if memory[isOutvoted: replica.incarnation] { configuration.environment.past = .outvoted }
 
         let snapshots = log.snapshots(of: replica.incarnation)
         let store = ReplicaStore(log, replica.incarnation)

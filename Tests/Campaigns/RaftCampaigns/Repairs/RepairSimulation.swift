@@ -43,7 +43,7 @@ package final class RepairSimulation {
         world = try Simulation(seed: seed, profile: profile, onLine: onLine)
         for node in world.nodes {
             (node.settings.maximumBackoff, node.flaw) = (.milliseconds(300), Locked(0))
-            (node.settings.replacesOutvotedState, node.settings.environment.stateBudget) = (true, budget)
+            (node.settings.environment.trustsMajority, node.settings.environment.stateBudget) = (true, budget)
         }
         self.random = random
     }

@@ -56,7 +56,6 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         template.snapshotPolicy = SnapshotPolicy(entryCount: pick([30, 300]), logBytes: nil)
         template.maximumKeptEntries = pick([0, 0, 100])
         template.sessionTimeout = .seconds(24 * 3600)
-        template.replacesOutvotedState = true
         settings.replacesHostsAfter = .seconds(20)
         settings.maximumLogBytes = pick([32 << 10, 128 << 10])
         settings.restsIdleGroups = chance(80)

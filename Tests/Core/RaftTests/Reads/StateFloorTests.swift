@@ -45,7 +45,7 @@ final class FloorLab {
 
     func start(_ id: NodeID, past: StateFloor.Past = .withinLog, isStrict: Bool = true) throws {
         var settings = Configuration(id: id)
-        (settings.environment.past, settings.refusesReadsUntilCaughtUp, settings.replacesOutvotedState) = (
+        (settings.environment.past, settings.refusesReadsUntilCaughtUp, settings.environment.trustsMajority) = (
             past, isStrict, true
         )
         let disk = disks[id] ?? Disk(log: MemoryLogStore(incarnation: Incarnation(rawValue: id.rawValue)))

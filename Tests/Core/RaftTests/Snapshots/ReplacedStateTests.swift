@@ -40,7 +40,8 @@ struct ReplacedStateTests {
             if fault == .view { throw RaftError(.stateMachine, "no view") }
             let view = StateSnapshot { _ in if fault == .write { throw RaftError(.outOfSpace, "no room") } }
             return SnapshotBuilder.Source(
-                view: view, sessions: SessionTable(), last: replacement.last, configuration: replacement.configuration,
+                view: view, front: SnapshotFront(sessions: SessionTable()), last: replacement.last,
+                configuration: replacement.configuration,
                 configurationID: replacement.configurationID, clusterGenerationID: nil)
         }
         loop.run()

@@ -34,6 +34,9 @@ enum Act: Equatable {
     case succeedSnapshot(Int, LogID)
     case sweepSessions
     case digestState
+    case seal
+    case acceptState
+    case reportDivergence
     case setGate(ServingGate.Setting)
     case serveReads(Int, at: LogIndex)
     case fail(Int, RaftError.Code)
@@ -87,6 +90,9 @@ enum Act: Equatable {
         case .succeedSnapshot(let calls, let manifest): self = .succeedSnapshot(calls.count, manifest.last)
         case .sweepSessions: self = .sweepSessions
         case .digestState: self = .digestState
+        case .seal: self = .seal
+        case .acceptState: self = .acceptState
+        case .reportDivergence: self = .reportDivergence
         case .setGate(let setting): self = .setGate(setting)
         case .serveReads(let calls, let index): self = .serveReads(calls.count, at: index)
         case .fail(let calls, let error): self = .fail(calls.count, error.code)
@@ -97,11 +103,12 @@ enum Act: Equatable {
     }
 
     /// Sets the random time mark of a heartbeat reply to zero. Only the node that created it can interpret it.
-    /// Also leaves out what the node has applied, which `ServingTests` checks.
+    /// Also leaves out the node's build, and what it has applied, which `ServingTests` checks.
     private static func unmarked(_ reply: PeerReply) -> PeerReply {
         guard case .heartbeat(var reply) = reply else { return reply }
         reply.mark = 0
         reply.lastApplied = nil
+        reply.state.build = 0
         return .heartbeat(reply)
     }
 
@@ -131,6 +138,9 @@ enum Act: Equatable {
         case .apply: "apply"
         case .sweepSessions: "sweep sessions"
         case .digestState: "digest state"
+        case .seal: "seal"
+        case .acceptState: "accept state"
+        case .reportDivergence: "report divergence"
         case .setGate: "set gate"
         case .serveReads: "serve reads"
         case .buildSnapshot: "build snapshot"

@@ -127,7 +127,7 @@ struct NodeServiceTests {
         }
         try await withService { service, _ in
             let used = service.node.configuration
-            #expect(used.replacesOutvotedState)
+            #expect(used.environment.trustsMajority)
             #expect(used.maximumTailBytes == 8 << 20)
             #expect(used.maximumKeptBytes <= 16 << 20)
         }

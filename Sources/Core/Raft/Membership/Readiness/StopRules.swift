@@ -43,6 +43,8 @@ package enum StopRules {
             return stall ?? (isCaughtUp ? nil : "is catching up")
         }
 
+        fileprivate var onlyDiffers: Bool { differs && answers && !isFull && isReachedByLeader && followsLeader }
+
         package func isLinked(with other: Member) -> Bool {
             id == other.id || !(unreached.contains(other.id) || other.unreached.contains(id))
         }
@@ -78,7 +80,13 @@ package enum StopRules {
     package static func obstacle(toStopping stopping: Set<NodeID>, in group: Group) -> Obstacle? {
         guard group.leader != nil else { return .noLeader }
         guard !group.isJoint else { return .votersChange }
-        let left = group.members.filter { !stopping.contains($0.id) && $0.fault == nil }
+        // Closed members hold no state that is needed, so only the votes must remain. A new build may be their cure.
+        let areClosed =
+            group.members.allSatisfy { $0.differs || !stopping.contains($0.id) }
+            && group.members.contains { stopping.contains($0.id) }
+        let left = group.members.filter {
+            !stopping.contains($0.id) && ($0.fault == nil || areClosed && $0.onlyDiffers)
+        }
         if let shortage = shortage(among: left, in: group) { return shortage }
         if hasConnectedMajority(among: left, in: group) { return nil }
         return .brokenLinks(BrokenLink.among(left.map { ($0.id, $0.unreached) }))

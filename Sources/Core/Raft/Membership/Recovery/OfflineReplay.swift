@@ -24,6 +24,8 @@ package enum OfflineReplay {
         }
         let passed = try PassedEntries.find(in: scanned ?? log, recovery, maximumBytes: settings.maximumApplyBytes)
         var settings = settings
+        // The operator has chosen this replay, and the new generation seals anew.
+        settings.comparesCodableStates = false
         // The ledger has the promises of the replica, which lives on if this fails.
         for trap in settings.environment.traps.take()?.held ?? [] where trap.cluster == settings.cluster {
             guard let place = trap.place, place.incarnation == recovery.log.incarnation, place.standing != .passed,
@@ -82,7 +84,7 @@ package enum OfflineReplay {
     ) throws -> SnapshotManifest {
         var machine = machine
         var contents = SnapshotContents(snapshot)
-        let sessions = try contents.takeSessions()
+        let sessions = try contents.takeFront().sessions
         try machine.restore(&contents, through: snapshot.manifest.last, sessions: sessions.records)
         // Read what the state machine has left unread: the checksum of the whole is verified at the end.
         while try contents.next() != nil {}

@@ -61,6 +61,10 @@ extension LeaderRules {
             Snapshotting.trigger(call, &state, &effects)
         case .pushSnapshot(let peer, let call):
             push(to: peer, call, &state, &effects)
+        case .resumeWrites(let call):
+            resumeWrites(call, &state, &effects)
+        case .acceptState(let call):
+            state.requestAcceptance(call, &effects)
         case .stop(let call):
             return stop(call, &state, &effects)
         }
@@ -101,7 +105,9 @@ extension LeaderRules {
             state.noteApplied(through: index)
         case .digested(let digest):
             state.digests.note(digest)
-            compare(digest, of: state.me, &effects)
+            if state.repair == nil { compare(digest, of: state.me, &effects) }
+        case .seals(let event):
+            note(event, &state, &effects)
         case .streamStarted(let peer, let id, let incarnation, let versions, let isWitness):
             if let at = position(of: peer) {
                 progress[at].streamStarted(
@@ -164,12 +170,14 @@ extension LeaderRules {
         if !hasOpened { openIfReady(&state, &effects) }
         if rest != nil { delayHeartbeat(state) }
         if hasOpened, !gathered.isEmpty { appendGathered(&state, &effects) }
+        if !sealing.waiting.isEmpty { appendSeals(&state, &effects) }
         guard let configuration = state.membership.current else { return }
         reviewStandIns(configuration, state)
         if let index = Commitment.index(configuration, progress: progress, state) {
             state.commit(through: index)
             streak.noteCommit(now: state.now)
         }
+        if sealing.noted != nil { settleNotes(&state, &effects) }
         state.orderApply(&effects) { proposals.take(through: $0) }
         releaseReads(configuration, &state, &effects)
         if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {

@@ -88,18 +88,20 @@ extension LeaderRules {
     /// Compares the state digests that this node and its peers report for the same entry.
     mutating func compare(_ digest: StateDigest, of member: NodeID, _ effects: inout Effects) {
         let difference = digest.scope == 0 ? states.note(digest, of: member) : codedStates.note(digest, of: member)
-        if let difference { effects.add(.note(Diagnostic(weight: .error, text: difference, isDivergence: true))) }
+        guard let difference else { return }
+        effects.alarm(difference)
+        effects.add(.reportDivergence(difference))
     }
 
-    /// Whether a member's state differs from the one that most members have. It must not spread, so such a member neither
-    /// sends snapshots nor is given the leadership. If nobody knows which state is right, the operator decides.
+    /// Whether a member's state has lost, or is about to. It must not spread, so such a member neither sends snapshots nor is
+    /// given the leadership.
     func isOutvoted(_ id: NodeID, _ state: borrowing NodeState) -> Bool {
         if id == state.me, state.repair != nil { return true }
-        if let at = position(of: id), progress[at].facts.neededState != nil { return true }
-        guard let others = verdicts(about: id, state)?.outvoted[id], let configuration = state.membership.current else {
-            return false
-        }
-        return others.contains(where: configuration.contains)
+        if let at = position(of: id), progress[at].facts.isClosed { return true }
+        guard let comparison = verdicts(about: id), let configuration = state.membership.current else { return false }
+        if winsSplits(state) { return losingDigest(of: id, state) != nil }
+        // The largest group counts before it is a majority. If there is none, the operator decides.
+        return comparison.outvoted[id]?.contains(where: configuration.contains) ?? false
     }
 
     /// Reports the peers only if `withPeers` is true, because that costs more.
@@ -139,10 +141,15 @@ extension LeaderRules {
         }
         (status.repairs, status.takenBack) = (membershipWork.repairs, membershipWork.takenBack)
         status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
-        if !states.differing.isEmpty || !codedStates.differing.isEmpty || !status.differingMembers.isEmpty {
-            status.differingMembers = Set(states.differing + codedStates.differing).sorted()
-                .filter { state.membership.current?.contains($0) == true }
-        }
+        status.differingMembers = differingMembers(state)
+    }
+
+    /// The members that are closed, or whose digests differ.
+    func differingMembers(_ state: borrowing NodeState) -> [NodeID] {
+        var found = states.differing + codedStates.differing
+        for peer in progress where peer.facts.isClosed { found.append(peer.peer) }
+        if state.repair != nil { found.append(state.me) }
+        return found.isEmpty ? [] : Set(found).sorted().filter { state.membership.current?.contains($0) == true }
     }
 
     /// Why a peer that answers does not catch up; nil if it does, or if the status has another field for the reason.

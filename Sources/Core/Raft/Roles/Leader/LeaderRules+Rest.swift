@@ -23,7 +23,7 @@ extension LeaderRules {
         case .admin(.triggerSnapshot), .peer(.reply(.heartbeat, _)), .peer(.unreachable):
             false
         case .local(.tick), .local(.durable), .local(.applied), .local(.digested), .local(.snapshotBuilt),
-            .local(.commitWaiters):
+            .local(.commitWaiters), .local(.seals(.standing)):
             false
         // Attempts to reach a member that is down.
         case .local(.streamEnded(let peer, let id, _)): position(of: peer).map { progress[$0].stream == id } ?? false
@@ -79,18 +79,12 @@ extension LeaderRules {
 
     /// Whether there is nothing that a later heartbeat would do.
     private func isIdle(_ state: borrowing NodeState) -> Bool {
-        guard state.repair == nil, progress.allSatisfy({ $0.facts.neededState == nil }) else { return false }
-        // Heartbeats carry the verdict, and bring the digest that shows the repair.
-        if !codedStates.differing.isEmpty, state.settings.replacesOutvotedState,
-            losingDigest(of: state.me, state) != nil
-                || progress.contains(where: { !isAway($0, state) && losingDigest(of: $0.peer, state) != nil })
-        {
-            return false
-        }
-        // A tie is broken at a heartbeat, and only while every voter answers.
-        if state.settings.breaksTies, let differing = verdicts(about: state.me, state)?.differing,
-            progress.contains(where: { differing.contains($0.peer) }), !progress.contains(where: { isAway($0, state) })
-        {
+        guard state.repair == nil, state.seals.stop == nil, !hasUnsealedAnswers(state),
+            progress.allSatisfy({ $0.facts.neededState == nil })
+        else { return false }
+        // Heartbeats carry the verdict, and bring the digests that it needs.
+        let differing = verdicts(about: state.me)?.differing ?? []
+        if progress.contains(where: { differing.contains($0.peer) && !isAway($0, state) }) || differing == [state.me] {
             return false
         }
         let last = state.log.last.index

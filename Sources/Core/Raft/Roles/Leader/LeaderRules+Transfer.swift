@@ -107,10 +107,7 @@ extension LeaderRules {
         if isOutvoted(peer.peer, state) {
             return RaftError(
                 .mayNotLead,
-                "the state of node \(peer.peer) differs from that of most members; "
-                    + (state.settings.replacesOutvotedState
-                        ? "wait until it has replaced its state. If it does not, " : "")
-                    + "remove it, and add it again with an empty data directory"
+                "the state of node \(peer.peer) differs; wait until it has a matching one. If it gets none, remove it, and add it again with an empty data directory"
             )
         }
         let silence = state.now - peer.contact.answeredAt
@@ -164,7 +161,9 @@ extension LeaderRules {
             progress[at].stream != nil, progress[at].hasBeenSent(through: state.log.last.index)
         else { return }
         // The target's first report may have come after the transfer began. A stopping leader has no time to wait for it.
-        guard !progress[at].applied.isBehind || state.isStopping else { return }
+        guard !progress[at].applied.isBehind || state.isStopping || current.cause == .accepted,
+            !awaitsSeal(before: current, state, &effects)
+        else { return }
         transfer?.isSent = true
         sendTimeoutNow(at, state, &effects)
     }

@@ -19,7 +19,8 @@ struct LeaderRules: RoleRules {
     var pushes: [SnapshotPush] = []
     var states = StateComparison()
     var codedStates = CodedStateComparison()
-    var tieBreak = TieBreak()
+    var repairPauses: [NodeID: RepairPause] = [:]
+    var sealing = SealWork()
     var survey = ReachSurvey()
     var origins = WriteOrigins()
     /// The ``DataCopies/changedZones`` that were last logged.
@@ -62,7 +63,7 @@ struct LeaderRules: RoleRules {
         leadership.timers.since = state.now
         leadership.term = state.currentTerm
         leadership.appliedAtElection = state.lastApplied
-        for digest in state.digests.list { compare(digest, of: state.me, &effects) }
+        for digest in state.digests.list where state.repair == nil { compare(digest, of: state.me, &effects) }
         openIfReady(&state, &effects)
         effects.add(.setStreams(to: peers))
         nextHeartbeat = state.now + state.timing.heartbeatInterval
@@ -99,6 +100,7 @@ struct LeaderRules: RoleRules {
         endTransfer(state, &effects)
         endMembership(state, &effects)
         failPushes(state, &effects)
+        if !sealing.callers.isEmpty { effects.add(.fail(exchange(&sealing.callers, with: []), state.notLeader())) }
         if !copies.isEmpty { effects.add(.fail(copies.map(\.call), state.notLeader())) }
         copies = []
         state.traces.stopLeading()
@@ -158,6 +160,10 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], state.notLeader()))
         } else if let trap = state.room.trap, !proposal.isNote {
             effects.add(.fail([proposal.call], trap))
+        } else if state.repair != nil || state.seals.copyThrough > 0 || sealing.noted != nil,
+            let error = refusal(forDifference: proposal, state)
+        {
+            effects.add(.fail([proposal.call], error))
         } else if knowsOfFullDisk(state), let error = lackOfRoom(for: proposal, state) {
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
@@ -185,6 +191,7 @@ struct LeaderRules: RoleRules {
     }
 
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
+        if !sealing.waiting.isEmpty { appendSeals(&state, &effects) }
         streak.noteAppend(now: state.now)
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
@@ -202,12 +209,15 @@ struct LeaderRules: RoleRules {
         gatheredBytes = 0
         if let batch = builder.finish() {
             state.write(keeping: state.log.last, [batch], configurations: [], &effects)
+            if batch.mayHoldSessions || state.settings.environment.isApplication {
+                sealing.lastAnswering = batch.lastIndex
+            }
         }
     }
 
-    mutating func appendBlank(_ state: inout NodeState, _ effects: inout Effects) {
+    func appendBlank(noting payload: [UInt8] = [], _ state: inout NodeState, _ effects: inout Effects) {
         var builder = EntryBatch.Builder(first: state.log.last.index.next, term: state.currentTerm)
-        builder.append(.blank, [])
+        builder.append(.blank, payload)
         if let batch = builder.finish() {
             state.write(keeping: state.log.last, [batch], configurations: [], &effects)
         }
@@ -272,6 +282,7 @@ struct LeaderRules: RoleRules {
             state.standsBack = true
             return .become(state.passiveRole)
         }
+        sealAnswers(state, &effects)
         repairStates(&state, &effects)
         renewRequestOfPushes(&state)
         handOverIfOutranked(state, &effects)

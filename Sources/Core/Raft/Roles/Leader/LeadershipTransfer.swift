@@ -5,6 +5,8 @@ struct LeadershipTransfer: Sendable {
         case asked
         /// This node is stopping.
         case stopping
+        /// An operator has accepted the state of the target.
+        case accepted
         /// The target ranks higher by this criterion. The health is this node's own.
         case outranked(LeaderRanking.Criterion, LeaderRanking.Health)
 
@@ -17,13 +19,14 @@ struct LeadershipTransfer: Sendable {
             switch self {
             case .asked: ""
             case .stopping: ", because this node is stopping"
+            case .accepted: ", whose state an operator has accepted"
             case .outranked(.commits, _): ", which reaches enough members for the copies of each write"
             case .outranked(.health, .full): ", which has room for more entries"
             case .outranked(.health, .trapped): ", because the program of this node has trapped or hangs"
             case .outranked(.health, .slow), .outranked(.health, .stalled): ", whose disk is faster"
             case .outranked(.health, .lacksSnapshot):
                 ", because this node cannot make a snapshot for a member that needs one"
-            case .outranked(.health, _): ", because the state of this node differs from that of most members"
+            case .outranked(.health, _): ", because the state of this node differs"
             case .outranked(.permission, _): ", because this node should never lead"
             case .outranked(.links, _): ", which reaches more voters"
             case .outranked(.probation, _), .outranked(.preference, _): ", which is preferred as leader"

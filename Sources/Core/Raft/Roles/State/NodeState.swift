@@ -100,8 +100,16 @@ struct NodeState: ~Copyable, Sendable {
 
     // MARK: State comparison
     var digests = LocalDigests()
-    /// Nil unless the state is outvoted.
+    /// See ``Configuration/build``.
+    let build: UInt64
+    var seals = SealStanding()
+    /// Both are nil unless this node is closed.
     var repair: StateRepair?
+    var difference: StateDifference?
+    /// Where a repair has found two states to differ.
+    var differingField: String?
+    /// The operator who has accepted this closed node's state.
+    var acceptance: PendingCompletion?
 
     // MARK: Tracing
     var traces = TracedEntries()
@@ -142,6 +150,7 @@ struct NodeState: ~Copyable, Sendable {
         snapshots: SnapshotState? = nil
     ) {
         self.settings = settings
+        build = settings.build
         markSpacing = settings.heartbeatInterval / 16
         incarnation = recovered.incarnation
         self.joinedExistingCluster = joinedExistingCluster

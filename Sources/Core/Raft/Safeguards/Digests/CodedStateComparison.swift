@@ -1,7 +1,4 @@
 /// A leader's comparison of the digests that nodes take by themselves, among the members of each ``StateDigest/scope``.
-///
-/// Its verdicts count only with ``Configuration/replacesOutvotedState``. Otherwise the program has not promised that all it
-/// encodes is replicated.
 struct CodedStateComparison: Sendable {
     private var newest: [NodeID: StateDigest] = [:]
     private var scopes: [UInt32: StateComparison] = [:]
@@ -10,6 +7,12 @@ struct CodedStateComparison: Sendable {
 
     /// The comparison with the members that run the same program; nil if the member has reported no digest.
     func comparison(of member: NodeID) -> StateComparison? { newest[member].flatMap { scopes[$0.scope] } }
+
+    mutating func forget(_ member: NodeID) {
+        guard let scope = newest.removeValue(forKey: member)?.scope else { return }
+        scopes[scope]?.forget(member)
+        differing = scopes.values.flatMap(\.differing).sorted()
+    }
 
     /// - Returns: A message for the operator if another member is found to differ.
     mutating func note(_ digest: StateDigest, of member: NodeID) -> String? {

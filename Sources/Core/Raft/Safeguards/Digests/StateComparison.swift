@@ -1,7 +1,7 @@
 /// A leader's comparison of the members' states. Finds the members whose state differs from the others' after the same
 /// entry.
 ///
-/// It cannot tell which state is right, only which one most members have.
+/// It cannot tell which state is right; a ``Jury`` chooses one.
 struct StateComparison: Sendable {
     private struct Row: Sendable {
         let index: LogIndex
@@ -9,12 +9,37 @@ struct StateComparison: Sendable {
 
         func digest(of member: NodeID) -> UInt64? { digests.first { $0.member == member }?.value }
 
-        /// The digest that a majority of `voters` has. One member alone is no majority.
-        func majority(of voters: [NodeID]) -> UInt64? {
+        /// The digest that a majority of `voterCount` voters has, of which only `counted` count. One member alone is no majority.
+        func majority(among counted: [NodeID], of voterCount: Int) -> UInt64? {
             digests.map(\.value).first { value in
                 let group = digests.filter { $0.value == value }.map(\.member)
-                return group.count > 1 && 2 * group.count(where: voters.contains) > voters.count
+                return group.count > 1 && 2 * group.count(where: counted.contains) > voterCount
             }
+        }
+
+        /// Nil while that is not decided.
+        func winner(_ jury: Jury) -> UInt64? {
+            if let majority = majority(among: jury.ofLeadersBuild, of: jury.voters.count) { return majority }
+            guard let own = digest(of: jury.leader) else { return nil }
+            if majority(among: jury.voters, of: jury.voters.count) == own { return own }
+            return jury.awaited?.allSatisfy { digest(of: $0) != nil } == true ? own : nil
+        }
+    }
+
+    /// Who decides between different digests. A majority with the leader's build wins, because the leader's memory may be faulty.
+    /// Otherwise the leader does, because it has answered.
+    struct Jury {
+        /// Those with a state.
+        let voters: [NodeID]
+        let leader: NodeID
+        var ofLeadersBuild: [NodeID]
+        /// The leader wins alone once these have reported, and so can no longer outvote it. Nil if it never does.
+        var awaited: [NodeID]?
+
+        init(voters: [NodeID], leader: NodeID) {
+            self.voters = voters
+            self.leader = leader
+            ofLeadersBuild = voters
         }
     }
 
@@ -28,33 +53,26 @@ struct StateComparison: Sendable {
     private(set) var outvoted: [NodeID: [NodeID]] = [:]
     /// The last entry after which at least two members were compared.
     private(set) var comparedIndex: LogIndex = 0
-    /// When each member was last sent a snapshot in place of its state.
-    var repairedAt: [NodeID: Instant] = [:]
 
-    /// The member's digest at the last entry on which a majority of `voters` agrees, if it has another one. One member alone
-    /// outvotes nobody.
-    func losingDigest(of member: NodeID, voters: [NodeID]) -> StateDigest? {
+    /// The member's digest at the last entry for which the jury has decided, if it has lost there.
+    func losingDigest(of member: NodeID, _ jury: Jury) -> StateDigest? {
         for row in rows.reversed() {
-            guard let own = row.digest(of: member), let majority = row.majority(of: voters) else { continue }
-            return majority == own ? nil : StateDigest(index: row.index, value: own)
+            guard let own = row.digest(of: member), let winner = row.winner(jury) else { continue }
+            return winner == own ? nil : StateDigest(index: row.index, value: own)
         }
         return nil
     }
 
-    /// The members that differ from the leader, if no state has a majority. That is known only for an entry after which every
-    /// voter has reported: a silent one might agree with anybody.
-    func dissenters(from leader: NodeID, voters: [NodeID]) -> [TieBreak.Verdict] {
-        for row in rows.reversed() {
-            guard row.majority(of: voters) == nil else { return [] }
-            guard row.digests.count > 1, voters.allSatisfy({ row.digest(of: $0) != nil }),
-                let own = row.digest(of: leader)
-            else { continue }
-            return differing.compactMap { member in
-                guard let value = row.digest(of: member), value != own else { return nil }
-                return TieBreak.Verdict(member: member, digest: StateDigest(index: row.index, value: value))
-            }
+    mutating func forget(_ member: NodeID) {
+        for at in rows.indices { rows[at].digests.removeAll { $0.member == member } }
+        outvoted[member] = nil
+        // Without a largest group, the others were in doubt only because of this member.
+        differing.removeAll { id in
+            id == member
+                || !rows.contains { row in
+                    row.digest(of: id).map { own in row.digests.contains { $0.value != own } } ?? false
+                }
         }
-        return []
     }
 
     /// Records a member's digest of its own state. The same digest may arrive more than once.

@@ -46,9 +46,6 @@ struct StateDigester {
     ///
     /// - Returns: nil unless the state is `Codable` and outvoted.
     func beginRepair(through last: LogID, in applier: isolated some ApplierContext) -> Repair? {
-        if applier.gate.isOutvoted {
-            applier.traps?.reportDivergence("the state of member \(applier.settings.id) differed, and was replaced")
-        }
         guard applier.gate.isOutvoted, coded != nil, ownDigest(in: applier) == nil else { return nil }
         return Repair(outvoted: outvotedState(after: last, in: applier))
     }
@@ -96,8 +93,9 @@ struct StateDigester {
         guard let new = CodedState.of(applier.machine) else { return }
         let logger = applier.logger
         let index = applier.lastAppliedID.index
-        applier.builder?.betweenBuilds { [traps = applier.traps] in
+        applier.builder?.betweenBuilds { [traps = applier.traps, node = applier.node] in
             guard let place = outvoted.difference(from: new) else { return }
+            node.post(.local(.seals(.field(place))))
             traps?.reportDivergence(at: place, "replicas differed \(place)")
             logger?.error("the replaced state differed from the leader's after entry \(index), \(place)")
         }

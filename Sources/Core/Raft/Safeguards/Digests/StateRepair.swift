@@ -1,38 +1,53 @@
-/// The progress of a node that replaces its outvoted state with the leader's.
+/// The progress of a closed node towards another state.
 ///
 /// Its own snapshots may come from the wrong state, so it neither uses, builds nor sends any. Its log is not in doubt: it
 /// keeps every entry, acknowledges and votes. It applies nothing, so that the leader's snapshot is not behind its state.
 enum StateRepair: Hashable, Sendable {
     case waiting
     case installing(SnapshotID)
+    /// Its own state was accepted, and the Applier is being told.
+    case accepting
+}
 
-    /// A state that goes wrong again and again must not keep the leader busy with snapshots.
-    static let pause = Duration.seconds(30)
+/// Spaces the repairs of one member. A state that goes wrong again and again must not keep the leader busy with snapshots.
+struct RepairPause: Sendable {
+    static let lengths = Duration.seconds(30)...Duration.seconds(600)
+
+    private var last: (at: Instant, build: UInt64, copyThrough: LogIndex)?
+    private var length = Self.lengths.lowerBound
+
+    /// Returns whether a repair may begin now, and notes it if so. Another build has no pause, nor has the copy for a stop.
+    ///
+    /// - Parameter copyThrough: see ``SealLedger/copyThrough``.
+    mutating func begins(for build: UInt64, copyThrough: LogIndex, now: Instant) -> Bool {
+        if let last, last.build == build, now - last.at < length * 4 {
+            if copyThrough <= last.copyThrough {
+                guard now - last.at >= length else { return false }
+                length = min(length * 2, Self.lengths.upperBound)
+            }
+        } else {
+            length = Self.lengths.lowerBound
+        }
+        last = (now, build, copyThrough)
+        return true
+    }
 }
 
 extension NodeState {
     /// - Parameter digest: the one that has lost. It is void if the state was replaced since.
     mutating func noteOutvoted(_ digest: StateDigest, _ effects: inout Effects) {
-        guard settings.replacesOutvotedState, snapshots.isEnabled, repair == nil,
+        guard repair == nil,
             // A verdict does not name the scope, of which a node has only one.
             digests.list.contains(where: { $0.index == digest.index && $0.value == digest.value })
         else { return }
-        repair = .waiting
-        floor = StateFloor(.outvoted, logEnd: log.last.index)
-        effects.add(.setGate(.outvoted))
-        if snapshots.building != nil { effects.add(.abortBuild) }
-        stopRelayingSnapshot(&effects)
-        let advice =
-            settings.environment.isApplication
-            ? "`apply` has changed without a new version, or is not deterministic" : "check its build and its memory"
-        effects.alarm(
-            "the state of this node after entry \(digest.index) differs from that of most members; it serves nothing until the leader's snapshot has replaced it. If this happens again, \(advice)"
-        )
+        var difference = StateDifference("has another state than the others after entry \(digest.index)")
+        difference.outlastsRestart = true
+        close(for: difference, &effects)
     }
 
     /// The entry that a snapshot must include to replace the state; nil if none is wanted at the moment.
     var neededState: LogIndex? {
-        guard repair == .waiting, snapshots.building == nil else { return nil }
+        guard repair == .waiting, snapshots.isEnabled, snapshots.building == nil else { return nil }
         return max(applyOrdered, snapshots.newest?.last.index ?? 0, 1)
     }
 
@@ -40,11 +55,11 @@ extension NodeState {
 
     /// Records the snapshot that replaces the state, and lets all earlier ones go.
     ///
-    /// An application keeps them until it has restored the new one, which another release of the program may have written. The
-    /// server needs their room for the restore.
+    /// A program keeps them until it has restored the new one, which another of its releases may have written. The server needs
+    /// their room for the restore.
     mutating func recordRepair(_ manifest: SnapshotManifest, _ effects: inout Effects) {
         repair = .installing(manifest.id)
-        let keepsEarlier = settings.environment.isApplication
+        let keepsEarlier = !settings.environment.trustsMajority
         if let own = snapshots.newest, own.last == manifest.last, own.id != manifest.id {
             snapshots.noteDamage(own.id)
             if !keepsEarlier { effects.add(.discardSnapshot(own.id)) }
@@ -55,15 +70,20 @@ extension NodeState {
     }
 
     mutating func endRepair(_ effects: inout Effects) {
-        repair = nil
-        if settings.environment.isApplication, let restored = snapshots.newest {
+        let isAccepted = repair.take() == .accepting
+        difference = nil
+        if let call = acceptance.take() {
+            let text = "node \(me) has got a matching state from another member, so nothing was accepted"
+            effects.add(isAccepted ? .succeed(call) : .fail([call], RaftError(.invalidConfiguration, text)))
+        }
+        if !isAccepted, !settings.environment.trustsMajority, let restored = snapshots.newest {
             // The store keeps its newest snapshot, so this also removes an own one of the same entry.
             effects.add(.pruneSnapshots(endingBefore: restored.last.index.next))
         }
         let newest = digests.newest
         digests = LocalDigests()
         // The digest of a `Codable` state follows later, so this one is of the replaced state.
-        if let newest, newest.scope == 0 { digests.note(newest) }
+        if let newest, newest.scope == 0 || isAccepted { digests.note(newest) }
         effects.add(.setGate(.repaired))
         // A leader orders them at the end of its step, with their callers.
         if leader != me { orderApply(&effects) }
@@ -71,38 +91,61 @@ extension NodeState {
 }
 
 extension LeaderRules {
-    /// The digest with which a member has lost against a majority of the voters, or in a ``TieBreak``; nil if there is none.
-    func losingDigest(of member: NodeID, _ state: borrowing NodeState) -> StateDigest? {
-        guard let comparison = verdicts(about: member, state), let configuration = state.membership.current else {
-            return nil
-        }
-        if let verdict = tieBreak.verdict, verdict.member == member { return verdict.digest }
-        return comparison.losingDigest(of: member, voters: configuration.votersWithState)
+    /// Whether this leader's state decides where no majority of its own build does. It must have matched all seals for that.
+    func winsSplits(_ state: borrowing NodeState) -> Bool {
+        state.settings.sealsAnswers && state.repair == nil && state.lastApplied >= openingIndex
+            && state.membership.current?.policy.version ?? .first >= .seals
     }
 
-    /// The comparison that may outvote a member; nil if none has found a difference, and during a rollout.
-    func verdicts(about member: NodeID, _ state: borrowing NodeState) -> StateComparison? {
-        if !states.differing.isEmpty { return isInRollout(state) ? nil : states }
-        guard !codedStates.differing.isEmpty, state.settings.replacesOutvotedState, !isInRollout(state) else {
-            return nil
+    /// The digest with which a member has lost; nil if there is none.
+    func losingDigest(of member: NodeID, _ state: borrowing NodeState) -> StateDigest? {
+        guard let comparison = verdicts(about: member), let configuration = state.membership.current else { return nil }
+        let voters = configuration.voters.filter { !configuration.isWitness($0) }
+        let others = progress.filter { $0.facts.state.build != state.build }.map(\.peer)
+        var jury = StateComparison.Jury(voters: voters, leader: state.me)
+        jury.ofLeadersBuild = voters.filter { !others.contains($0) }
+        // A state machine's own digest may be computed in another way by each build.
+        let spansBuilds = states.differing.isEmpty
+        guard spansBuilds || !others.contains(member) else { return nil }
+        if winsSplits(state) {
+            let copies = DataCopies(configuration, progress, state)
+            jury.awaited = jury.ofLeadersBuild.filter { id in
+                !copies.isSilent(id) && position(of: id).map { progress[$0].facts.isClosed } != true
+            }
         }
-        return codedStates.comparison(of: member)
+        return comparison.losingDigest(of: member, jury)
+    }
+
+    /// The comparison that may outvote a member; nil if none has found a difference.
+    func verdicts(about member: NodeID) -> StateComparison? {
+        if !states.differing.isEmpty { return states }
+        return codedStates.differing.isEmpty ? nil : codedStates.comparison(of: member)
+    }
+
+    /// Drops the digests of a closed member, so that they outvote nobody.
+    mutating func forgetDigests(of member: NodeID) {
+        states.forget(member)
+        codedStates.forget(member)
     }
 
     /// Sends a snapshot to each peer that asks for one, and notices if this node needs one. Called once per heartbeat.
     mutating func repairStates(_ state: inout NodeState, _ effects: inout Effects) {
         if let digest = losingDigest(of: state.me, state) { state.noteOutvoted(digest, &effects) }
-        breakTie(state, &effects)
+        reviewWriteStop(&state, &effects)
+        guard state.repair == nil else { return forgetDigests(of: state.me) }
         for at in progress.indices {
             guard let needed = progress[at].facts.neededState, needed <= state.applyOrdered else { continue }
-            let (peer, now) = (progress[at].peer, state.now)
+            let peer = progress[at].peer
+            let report = progress[at].facts.state
             // A push of a later state does not count: it may wait for an entry that has trapped.
             let index = max(needed, state.lastApplied)
             let isUnderWay = pushes.contains { $0.peers.contains(peer) && $0.index <= index }
+            // An operator waits for the end of an acceptance.
+            if report.isOffered { repairPauses[peer] = nil }
             guard progress[at].stream != nil, !isUnderWay,
-                states.repairedAt[peer].map({ now - $0 >= StateRepair.pause }) ?? true
+                repairPauses[peer, default: RepairPause()]
+                    .begins(for: report.build, copyThrough: state.seals.copyThrough, now: state.now)
             else { continue }
-            states.repairedAt[peer] = now
             push(to: peer, PendingSnapshot { _ in }, &state, &effects)
         }
     }

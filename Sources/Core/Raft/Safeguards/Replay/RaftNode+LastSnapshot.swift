@@ -10,6 +10,9 @@ extension RaftNode {
     /// A program that is newer than the cluster makes none. It may be taken back, and the earlier one would inherit its
     /// mistakes, or be left with snapshots that it cannot read.
     func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
+        // This may be the only state that matches, and a replay may not reach it again.
+        let leadsClosedMembers = withStatus { $0.stopReason == nil && !$0.differingMembers.isEmpty }
+        if leadsClosedMembers, settings.sealsAnswers { return triggerSnapshot { _ in stop() } }
         // A host makes those of its replicas itself, and none for one that leaves.
         guard let check = settings.environment.replayCheck, settings.environment.share == nil,
             settings.snapshotPolicy != .manual,

@@ -52,7 +52,7 @@ struct ReplayChecker {
     }
 
     /// The same program is never refused, and its earlier mark still holds. So its start need not wait for the fingerprint
-    /// of a large state, provided that a warning can be logged later.
+    /// of a large state. A trial has no logger, and no node that could close later.
     private func mayCompareLater(_ start: ApplierStart, in applier: isolated some ApplierContext) -> Bool {
         guard applier.logger != nil, isSameProgram else { return false }
         let restored = applier.lastAppliedID
@@ -99,9 +99,9 @@ struct ReplayChecker {
 
         let finding = mark.finding(fields, since: first, in: version)
         let settings = applier.settings
-        // A refusal would keep all members down after a power cut, and there is no earlier program to go back to.
+        // There is no earlier program to go back to. The node runs, so that it can get the state of another member.
         if isSameProgram {
-            if settings.comparesCodableStates { applier.traps?.reportDivergence(finding) }
+            if settings.comparesCodableStates { applier.gate.close(for: .inReplay(finding), telling: applier.node) }
             return "\(finding). \(sameProgramAdvice)"
         }
         if settings.acceptsChangedReplay || !settings.comparesCodableStates { return finding }
@@ -123,14 +123,15 @@ struct ReplayChecker {
         // Only an independent copy gets here.
         nonisolated(unsafe) let copy: any StateMachine = applier.machine
         let isReplicated = applier.settings.comparesCodableStates
-        builder.betweenBuilds { [check, traps = applier.traps, logger = applier.logger] in
+        builder.betweenBuilds {
+            [check, traps = applier.traps, logger = applier.logger, gate = applier.gate, node = applier.node] in
             guard !builder.hasStopped, let state = try? traps.runOnState(.savingState, { check.fingerprint(copy) })
             else { return }
             let fields = state.differences(from: mark.state, start: StateFingerprint(fields: [:]))
             check.state.withLock { $0.compared = mark.entry }
             guard !fields.isEmpty else { return }
             let finding = mark.finding(fields, since: first, in: mark.version)
-            if isReplicated { traps?.reportDivergence(finding) }
+            if isReplicated { gate.close(for: .inReplay(finding), telling: node) }
             logger?.warning("\(finding). \(sameProgramAdvice)")
         }
     }
@@ -157,7 +158,8 @@ struct ReplayChecker {
 
     /// - Parameter isReplaced: whether the state has come from a snapshot, perhaps of an entry that is marked already.
     func markState(isReplaced: Bool = false, in applier: isolated some ApplierContext) {
-        guard applier.failure == nil else { return }
+        // The mark of the state that has answered must outlive a wrong one.
+        guard applier.failure == nil, isReplaced || !applier.gate.isOutvoted else { return }
         let entry = applier.lastAppliedID
         if isReplaced { check.state.withLock { $0.origin = entry.index } }
         let lastMarked = check.state.withLock { exchange(&$0.marked, with: entry) }
@@ -175,6 +177,10 @@ struct ReplayChecker {
 
 private let sameProgramAdvice =
     "The program is the same, so `apply` is not deterministic; TestCluster names the command"
+
+extension StateDifference {
+    fileprivate static func inReplay(_ finding: String) -> Self { Self("does not reach its earlier state: \(finding)") }
+}
 
 extension ReplayMark {
     fileprivate func finding(_ fields: [String], since first: LogIndex, in ownVersion: UInt32) -> String {

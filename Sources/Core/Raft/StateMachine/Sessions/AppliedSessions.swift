@@ -31,6 +31,9 @@ final class AppliedSessions<Machine: StateMachine> {
     // These are kept between runs to save allocations.
     private var encoded: [UInt8] = []
     private var buffer = ReplyBuffer()
+    /// The hashes of the replies of the last run with sessions. Empty if this replica does not seal.
+    private(set) var replyHashes: [SealPart] = []
+    private let sealsAnswers: Bool
 
     /// It does not depend on the outputs: a member that cannot encode them must still apply the same commands.
     private let hasSessions = Machine.sessions != .none
@@ -44,6 +47,7 @@ final class AppliedSessions<Machine: StateMachine> {
 
     init(_ settings: Configuration, published: PublishedSessions, failedCommand: FailedCommand) {
         codec = OutputCodec<Machine.Output>.found
+        sealsAnswers = settings.sealsAnswers
         self.published = published
         self.failedCommand = failedCommand
         budget = SharedReplyBudget(settings)
@@ -51,6 +55,8 @@ final class AppliedSessions<Machine: StateMachine> {
         isWitness = settings.environment.isWitness
         hooks = settings.environment.hooks
     }
+
+    var hasCodec: Bool { codec != nil }
 
     // MARK: Opening
 
@@ -125,6 +131,9 @@ final class AppliedSessions<Machine: StateMachine> {
         // Local, because each access to a property is checked at run time.
         var encoded = exchange(&self.encoded, with: [])
         var buffer = exchange(&self.buffer, with: ReplyBuffer())
+        let hash = sealsAnswers ? codec?.hash : nil
+        var hashes = exchange(&replyHashes, with: [])
+        hashes.removeAll(keepingCapacity: hashes.capacity <= 4 * outputCount)
         for step in run.steps {
             guard let request = step.request, case .applied(let place) = step.outcome, place < outputCount else {
                 continue
@@ -132,11 +141,13 @@ final class AppliedSessions<Machine: StateMachine> {
             failedCommand.mark(step.id)
             encoded.removeAll(keepingCapacity: true)
             append(outputs[place], &encoded)
+            if let hash { hashes.append(SealPart(encoded.withUnsafeBytes(hash), in: step.id.index)) }
             if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
             buffer.append(encoded, to: request, output: place)
         }
         store(&buffer, &run.replies)
         self.buffer = buffer
+        replyHashes = hashes
         if encoded.capacity <= ReplyBuffer.maximumBytes { self.encoded = encoded }
     }
 

@@ -3,6 +3,8 @@ package struct OutputCodec<Output>: @unchecked Sendable {
     // @unchecked: the closures capture nothing but types.
     package let append: (Output, inout [UInt8]) -> Void
     package let decode: (ArraySlice<UInt8>) throws -> Output
+    /// Hashes an encoded output for a ``Seal``.
+    package var hash: (UnsafeRawBufferPointer) -> UInt64 = ReplyHash.of
 
     package init(
         append: @escaping (Output, inout [UInt8]) -> Void, decode: @escaping (ArraySlice<UInt8>) throws -> Output
@@ -38,7 +40,10 @@ package struct OutputCodec<Output>: @unchecked Sendable {
 
     /// `Known` is `Output`. Casting the codec saves a cast of each value.
     private static func make<Known: ReplicatedOutput>(_: Known.Type) -> OutputCodec? {
-        OutputCodec<Known>(append: { $0.encode(into: &$1) }, decode: { try Known(decoding: $0) }) as? OutputCodec
+        var codec = OutputCodec<Known>(append: { $0.encode(into: &$1) }, decode: { try Known(decoding: $0) })
+        // These are not CBOR, and may be long.
+        if Known.self == String.self || Known.self == [UInt8].self { codec.hash = { StableHash.of($0) } }
+        return codec as? OutputCodec
     }
 }
 

@@ -94,8 +94,14 @@ enum Effect: Sendable {
     case sweepSessions
     /// Takes a digest of the state, which members compare. Posts `.digested` if the state machine provides one.
     case digestState
+    /// Asks the Applier for a seal that reaches at least an entry.
+    case seal(in: Term, reaching: LogIndex)
+    /// Tells the Applier that its state is accepted, whatever the seals through this entry say.
+    case acceptState(through: LogIndex)
+    /// Keeps a difference reported until an operator clears it.
+    case reportDivergence(String)
     /// Changes when the node serves.
-    case setGate(ServingGate.Setting)
+    indirect case setGate(ServingGate.Setting)
     /// Answers these reads once the state machine has applied the entries through `index`.
     case serveReads([PendingCall], at: LogIndex)
     case fail([PendingCall], RaftError)
@@ -130,8 +136,6 @@ struct Diagnostic: Sendable {
     enum Weight: Sendable { case info, warning, error }
     let weight: Weight
     let text: String
-    /// Whether it must stay reported until an operator clears it.
-    var isDivergence = false
 }
 
 /// The effects that a step has decided on so far, in order.
@@ -157,7 +161,7 @@ struct Effects: Sendable {
                 .keepContradiction, .rememberWitness, .rememberZone, .greet, .buildSnapshot, .abortBuild,
                 .installSnapshot,
                 .sendSnapshot, .endSnapshot, .receiveSnapshot, .endReceipt, .discardSnapshot, .pruneSnapshots,
-                .sweepSessions, .digestState, .setGate, .trace:
+                .sweepSessions, .digestState, .seal, .acceptState, .reportDivergence, .setGate, .trace:
                 nil
             }
         }

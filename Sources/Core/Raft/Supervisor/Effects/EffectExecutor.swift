@@ -149,6 +149,15 @@ final class EffectExecutor: Sendable {
                 applier.sweepSessions()
             case .setGate(let setting):
                 applier.gate.set(setting)
+                if setting == .repaired { applier.reopen() }
+            case .seal(let term, let wanted):
+                apply()
+                applier.seal(in: term, reaching: wanted)
+            case .acceptState(let index):
+                apply()
+                applier.acceptState(through: index)
+            case .reportDivergence(let text):
+                applier.traps?.reportDivergence(text)
             case .digestState:
                 apply()
                 applier.digestState()
@@ -161,7 +170,6 @@ final class EffectExecutor: Sendable {
                 call.succeed()
             case .note(let note):
                 log(note)
-                if note.isDivergence { applier.traps?.reportDivergence(note.text) }
             case .trace(let more):
                 steps += more
             }

@@ -123,18 +123,19 @@ actor NodeLifecycle {
             recovery.unusable += findings.unusable
             switch result {
             case .success(let applied):
-                resume(start) { [recovery] in $0.run(recovery, applied: applied ?? .zero, start) }
+                resume(start) { [recovery] in $0.run(recovery, applied: applied ?? .zero, findings.seals, start) }
             case .failure(let error): resume(start) { $0.fail(start, error) }
             }
         }
     }
 
     /// Starts the transport, and lets the Supervisor begin the first role.
-    private func run(_ recovery: SnapshotRecovery, applied: LogID, _ start: Start) {
+    private func run(_ recovery: SnapshotRecovery, applied: LogID, _ seals: SealStanding, _ start: Start) {
         guard state == .opening else {
             return fail(start, RaftError(.stopped, "the node was stopped during its start"))
         }
         var node = makeNodeState(recovery, applied: applied)
+        node.seals = seals
         let incarnation = recovery.log.incarnation
         parts.applier.gate.begin(node.beginFloor(isFounding: start.initialConfiguration != nil))
         var status = NodeStatus(node, role: .learner, cluster: settings.cluster, incarnation: incarnation)
@@ -268,6 +269,7 @@ actor NodeLifecycle {
         var node = ended
         for call in node.snapshots.takeCallers() { call.fail(stopped) }
         for call in node.indexReads.takeAll() { call.fail(stopped) }
+        node.acceptance?.fail(stopped)
         for call in node.stopRequests { endWaiters.add(call) }
         node.initializing?.fail(
             RaftError(.stopped, "node \(settings.id) stopped before its first entry was durable", outcome: .unknown))

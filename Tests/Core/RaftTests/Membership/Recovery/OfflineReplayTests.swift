@@ -41,7 +41,7 @@ struct OfflineReplayTests {
 
     private static func amounts(in store: MemorySnapshotStore, _ id: SnapshotID) throws -> [Int64] {
         var contents = SnapshotContents(try store.reader(of: id))
-        _ = try contents.takeSessions()
+        _ = try contents.takeFront()
         let bytes = try contents.all()
         return try stride(from: 0, to: bytes.count, by: 8).map {
             try Counter.Add(decoding: bytes[$0..<($0 + 8)]).amount

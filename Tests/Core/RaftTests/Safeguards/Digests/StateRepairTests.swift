@@ -57,7 +57,7 @@ struct StateRepairTests {
         #expect(try lab.firstAnswer(of: 3) == 7)
     }
 
-    @Test("A plain state machine keeps three different states")
+    @Test("Where only a majority decides, the members keep three different states")
     func tie() throws {
         let lab = try FloorLab()
         for id: NodeID in [2, 3, 3] { lab.falsify(id) }
@@ -71,9 +71,10 @@ struct StateRepairTests {
         for (member, value) in [(1, 5), (2, 5), (3, 6)] as [(NodeID, UInt64)] {
             _ = states.note(StateDigest(index: 9, value: value), of: member)
         }
-        #expect(states.losingDigest(of: 3, voters: [1, 2, 3]) == StateDigest(index: 9, value: 6))
-        #expect(states.losingDigest(of: 1, voters: [1, 2, 3]) == nil)
-        #expect(states.losingDigest(of: 3, voters: [1, 2, 3, 4, 5]) == nil)
-        #expect(states.losingDigest(of: 3, voters: [3]) == nil && states.losingDigest(of: 1, voters: [3]) == nil)
+        #expect(states.losingDigest(of: 3, .init(voters: [1, 2, 3], leader: 1)) == StateDigest(index: 9, value: 6))
+        #expect(states.losingDigest(of: 1, .init(voters: [1, 2, 3], leader: 1)) == nil)
+        #expect(states.losingDigest(of: 3, .init(voters: [1, 2, 3, 4, 5], leader: 1)) == nil)
+        let alone = StateComparison.Jury(voters: [3], leader: 3)
+        #expect(states.losingDigest(of: 3, alone) == nil && states.losingDigest(of: 1, alone) == nil)
     }
 }

@@ -32,7 +32,10 @@ extension LeaderRules {
     func raiseVersions(
         _ policy: inout ClusterConfiguration.Policy, _ configuration: ClusterConfiguration, _ state: borrowing NodeState
     ) {
-        guard var common = commonVersions(configuration, state) else { return }
+        // A member that has just started says only with its first answer whether it differs.
+        guard var common = commonVersions(configuration, state), !keepsWayBack(state),
+            progress.allSatisfy({ $0.facts.hasAnsweredHeartbeat || !configuration.contains($0.peer) })
+        else { return }
         if let share = state.settings.environment.share {
             common.cluster = min(common.cluster, share.clusterVersion)
             common.application = min(common.application, share.serviceVersion(outside: configuration))
@@ -49,11 +52,11 @@ extension LeaderRules {
         return common.cluster > policy.version || common.application > policy.applicationVersion
     }
 
-    /// Whether members run different versions of an application. One might then be unable to read another's state.
-    func isInRollout(_ state: borrowing NodeState) -> Bool {
-        let own = state.settings.applicationVersion
-        return state.settings.environment.isApplication
-            && progress.contains { !$0.isWitness && $0.facts.versions?.application ?? own != own }
+    /// A migration could not be undone, and the earlier build may be the only one that gives the sealed answers.
+    private func keepsWayBack(_ state: borrowing NodeState) -> Bool {
+        guard state.settings.sealsAnswers else { return false }
+        return writeStop(state) != nil || isOutvoted(state.me, state)
+            || progress.contains { isOutvoted($0.peer, state) }
     }
 
     /// The reason why an operator's request must not raise a version yet; nil if it may, or raises none.
@@ -63,6 +66,12 @@ extension LeaderRules {
         let wanted = next.policy
         let raisesCluster = wanted.version > configuration.policy.version
         guard raisesCluster || wanted.applicationVersion > configuration.policy.applicationVersion else { return nil }
+        guard !keepsWayBack(state) else {
+            return RaftError(
+                .invalidConfiguration,
+                "no version rises while the states of members differ, so that the earlier build can come back; see `raft status`"
+            )
+        }
         func lack(of versions: SupportedVersions, isWitness: Bool) -> String? {
             if versions.cluster < wanted.version { return "can read version \(versions.cluster)" }
             guard versions.application < wanted.applicationVersion, !isWitness else { return nil }

@@ -71,6 +71,7 @@ extension LeaderRules {
             progress[at].facts.isFull = reply.isFull
             progress[at].facts.isTrapped = reply.isTrapped
             progress[at].facts.neededState = reply.neededState
+            progress[at].facts.state = reply.state
             progress[at].facts.isBacklogged = reply.isBacklogged
             progress[at].facts.pauseMilliseconds = reply.pauseMilliseconds
             progress[at].facts.capacity = reply.capacity
@@ -85,6 +86,7 @@ extension LeaderRules {
                 progress[at].facts.roundTrips = reply.roundTrips
             }
             hasNewRound = true
+            if reply.state.difference != nil { forgetDigests(of: from) }
             if let digest = reply.digest { compare(digest, of: from, &effects) }
         case .snapshot(let reply):
             guard reply.stream == progress[at].stream else { return }

@@ -61,8 +61,8 @@ extension LeaderRules {
         _ manifest: SnapshotManifest, _ at: Int, _ stream: StreamID, _ state: borrowing NodeState,
         _ effects: inout Effects
     ) {
-        // The peer waits for the next leader; see `transferToPreferred`.
-        guard progress[at].isWitness || !isOutvoted(state.me, state) else { return }
+        // The peer waits for the next leader, unless an acceptance needs it for a commit.
+        guard progress[at].isWitness || !isOutvoted(state.me, state) || sealing.acceptanceIndex != nil else { return }
         effects.info("node \(progress[at].peer) needs a snapshot: sending \(manifest)")
         progress[at].becomeSnapshot(manifest, now: state.now)
         let order = OutgoingSnapshot(
@@ -133,7 +133,7 @@ extension LeaderRules {
         }
         guard state.applyOrdered > 0 else { return refuse("this node has not applied anything yet") }
         guard !isOutvoted(state.me, state) else {
-            return refuse("the state of node \(state.me) differs from that of most members")
+            return refuse("the state of node \(state.me) differs")
         }
         let peers = peer.map { [$0] } ?? progress.map(\.peer)
         guard !peers.isEmpty else { return refuse("node \(state.me) is the only member") }

@@ -21,6 +21,7 @@ struct PeerFacts: Sendable {
     /// See ``HeartbeatReply/neededState``.
     var neededState: LogIndex?
     /// See ``HeartbeatReply``.
+    var state = StateReport()
     var isTrapped = false
     var isBacklogged = false
     var missingPeers: [NodeID]?
@@ -33,6 +34,9 @@ struct PeerFacts: Sendable {
 
     /// Whether the peer would refuse commands if it led.
     var refusesCommands: Bool { isFull == true || isTrapped }
+
+    /// A member of 0.8.0 names no difference.
+    var isClosed: Bool { state.difference != nil || neededState != nil }
 
     mutating func streamStarted(_ incarnation: Incarnation, _ versions: SupportedVersions?) {
         if incarnation.rawValue != 0 { self.incarnation = incarnation }

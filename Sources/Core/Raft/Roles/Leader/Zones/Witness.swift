@@ -64,9 +64,20 @@ extension DataCopies {
         configuration.voterSets.compactMap { set -> LogIndex? in
             let data = set.filter(keepsData)
             guard !data.isEmpty else { return nil }
-            let needed = max(1, min(VoterQuorum.majority(of: set.count), data.count(where: isAwaited)))
-            return Self.highest(data.map(held), reachedBy: needed)
+            return Self.highest(data.map(held), reachedBy: neededCount(of: data, in: set))
         }.min() ?? 0
+    }
+
+    /// Whether ``onVoters`` would count an entry that only the given members hold.
+    func areEnoughVoters(_ isGiven: (NodeID) -> Bool) -> Bool {
+        configuration.voterSets.allSatisfy { set in
+            let data = set.filter(keepsData)
+            return data.isEmpty || data.count(where: isGiven) >= neededCount(of: data, in: set)
+        }
+    }
+
+    private func neededCount(of data: [NodeID], in set: [NodeID]) -> Int {
+        max(1, min(VoterQuorum.majority(of: set.count), data.count(where: isAwaited)))
     }
 
     /// Whether commits wait for a voter with data, so that no witness stands in for it.

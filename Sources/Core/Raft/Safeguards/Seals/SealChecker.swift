@@ -1,0 +1,144 @@
+/// The part of an ``Applier`` that makes the seals of a leader, and compares this replica with those in the log.
+final class SealChecker {
+    /// False if this replica abstains. As a leader it then writes empty seals, so that the others can purge.
+    let isChecking: Bool
+    private let build: UInt64
+    private var ledger = SealLedger()
+    /// The end of the last seal that was applied.
+    private var sealedThrough: LogIndex = 0
+    /// The end of the last seal that was made, which may not be applied yet.
+    private var made: (term: Term, through: LogIndex) = (0, 0)
+    /// An operator has chosen this state, whatever the notes through this entry say.
+    private var acceptedThrough: LogIndex = 0
+    /// What the node has last heard; nil during the start.
+    private var reported: SealStanding?
+
+    init(_ settings: Configuration, hasCodec: Bool) {
+        isChecking = settings.sealsAnswers && hasCodec
+        build = settings.build
+    }
+
+    private var standing: SealStanding {
+        SealStanding(unsealedFrom: ledger.unsealedFrom, stop: ledger.stop, copyThrough: ledger.copyThrough)
+    }
+
+    // MARK: Opening and snapshots
+
+    /// Call it when the state was opened, before any entry is applied.
+    func begin(_ start: ApplierStart, in applier: isolated some ApplierContext) {
+        let applied = applier.lastAppliedID.index
+        // Only a restored snapshot knows what came before.
+        if ledger == SealLedger() { ledger = SealLedger(after: applied) }
+        // Skipping an entry is meant to change the state.
+        if applier.settings.skippedEntries.contains(where: { applied < $0.index && $0.index <= start.logEnd.index }) {
+            acceptedThrough = start.logEnd.index
+        }
+    }
+
+    /// Ends the start. From now on each change is reported.
+    func firstReport() -> SealStanding {
+        reported = standing
+        return standing
+    }
+
+    func restore(_ bytes: [UInt8], through last: LogIndex, in applier: isolated some ApplierContext) throws(RaftError) {
+        ledger = try SealLedger(decoding: applier.settings.sealsAnswers ? bytes : [], through: last)
+        if !isChecking { ledger.forget(through: last) }
+        acceptedThrough = 0
+        report(to: applier.node)
+    }
+
+    func encoded(through last: LogIndex) -> [UInt8] { ledger.encoded(through: last) }
+
+    // MARK: Applying
+
+    /// Takes what a run has shown. Each list is in the order of its entries.
+    func add(replies: [SealPart], messages: [SealPart]) {
+        guard isChecking else { return }
+        ledger.add(messages.isEmpty ? replies : (replies + messages).sorted())
+    }
+
+    /// Drops the parts of entries that no seal will cover.
+    func forget(through index: LogIndex) { ledger.forget(through: index) }
+
+    /// Reads the notes of a run that was just applied, and closes the replica if it differs.
+    func readNotes(in entries: [EntryBatch], of applier: isolated some ApplierContext) {
+        guard applier.settings.sealsAnswers else { return }
+        for batch in entries where batch.mayHoldBlanks {
+            for position in 0..<batch.count where batch.kind(at: position) == .blank {
+                let entry = batch[position]
+                guard let note = SealNote(entry.payload) else { continue }
+                if entry.id.index > acceptedThrough, !applier.gate.isOutvoted { check(note, in: applier) }
+                if case .seal(let seal) = note { sealedThrough = max(sealedThrough, seal.through) }
+                ledger.apply(note, at: entry.id.index)
+            }
+        }
+    }
+
+    private func check(_ note: SealNote, in applier: isolated some ApplierContext) {
+        // Without snapshots no other state can be fetched, and each start replays all that was ever sealed.
+        let hasRepairs = applier.builder != nil
+        var difference: StateDifference
+        switch note {
+        case .seal(let seal):
+            guard isChecking, let entries = ledger.mismatch(with: seal) else { return }
+            if !hasRepairs, applier.settings.acceptsChangedReplay { return }
+            difference = StateDifference("does not give the leader's answer to \(name(entries, in: applier))")
+            difference.isFromOtherBuild = seal.build != build
+        case .stop(let stop) where stop.end == .copy && hasRepairs:
+            difference = StateDifference("lacks the accepted state")
+        case .stop, .resume: return
+        }
+        // A start replays a state in memory, and so decides again. That lets the earlier build come back.
+        difference.outlastsRestart = applier.machine.lastApplied != nil
+        applier.gate.close(for: difference, telling: applier.node)
+    }
+
+    private func name<Context: ApplierContext>(_ entries: ClosedRange<LogIndex>, in applier: isolated Context) -> String
+    {
+        let index = entries.lowerBound
+        guard index == entries.upperBound else { return "one of the entries \(index) to \(entries.upperBound)" }
+        guard let entry = try? applier.reader.readNow(from: index, through: index, maximumBytes: 1)[0] else {
+            return "entry \(index)"
+        }
+        return "entry \(index), \(Self.name(of: entry, as: Context.Machine.Command.self))"
+    }
+
+    /// The values in a command may be private, so only its case is named.
+    private static func name<Command: ReplicatedCommand>(of entry: Entry, as _: Command.Type) -> String {
+        let bytes = entry.payload.dropFirst(entry.kind == .sessionCommand ? SessionRequest.headerSize : 0)
+        guard Command.commandHooks == nil, let command = try? Command(decoding: bytes),
+            TypeField.Kind(of: Command.self) == .enumeration
+        else { return TrapSubject(entry, of: Command.self).text }
+        return "command \"\(Mirror(reflecting: command).children.first?.label ?? "\(command)")\""
+    }
+
+    func report(to node: MessageQueue<Message>) {
+        guard reported != nil, reported != standing else { return }
+        reported = standing
+        node.post(.local(.seals(.standing(standing))))
+    }
+
+    // MARK: Leading
+
+    /// Gives the leader of `term` a seal of all that is applied, if one is due.
+    ///
+    /// - Parameter wanted: an entry that some member has not seen sealed; 0 for none.
+    func seal(in term: Term, reaching wanted: LogIndex, of applier: isolated some ApplierContext) {
+        let last = applier.lastAppliedID
+        var due: Seal?
+        // An entry of this term follows all earlier seals, which this replica has thus matched.
+        if last.term == term, !applier.gate.isOutvoted, !applier.isInstalling {
+            if !isChecking { ledger.forget(through: last.index) }
+            let covered = max(sealedThrough, made.term == term ? made.through : 0)
+            let seal = ledger.seal(after: covered, through: last.index, build: build)
+            if !seal.marks.isEmpty || wanted > covered {
+                due = seal
+                made = (term, last.index)
+            }
+        }
+        applier.node.post(.local(.seals(.made(due, through: last.index, in: term))))
+    }
+
+    func accept(through index: LogIndex) { acceptedThrough = index }
+}
