@@ -30,6 +30,21 @@ extension LeaderRules {
                 "\(needed) of the voters \(set) must answer\(lacksData ? ", one of them with data" : ""), or the cluster can neither elect a leader nor write: \(reasons). Bring the missing node back, or remove that one instead; to make the change anyway, force it (--force)"
             )
         }
+        return lostMatchingState(in: next, state)
+    }
+
+    /// The reason why these voters would lack the state that answered; nil if one of them has it, or this leader lacks it too.
+    private func lostMatchingState(in next: ClusterConfiguration, _ state: borrowing NodeState) -> RaftError? {
+        guard progress.contains(where: \.facts.isClosed), !isOutvoted(state.me, state) else { return nil }
+        let copies = DataCopies(next, progress, state)
+        for set in next.voterSets {
+            let present = set.filter { copies.keepsData($0) && isInContact($0, state) }
+            guard !present.isEmpty, present.allSatisfy({ isOutvoted($0, state) }) else { continue }
+            return RaftError(
+                .quorumAtRisk,
+                "none of the voters \(set) that answer has the state of node \(state.me), which has answered the clients. Wait until they have copied it; to make the change anyway, force it (--force)"
+            )
+        }
         return nil
     }
 

@@ -114,6 +114,10 @@ extension LeaderRules {
         guard hasOpened, state.lastApplied >= openingIndex, transfer == nil else {
             return effects.add(.fail([call], RaftError(.unavailable, "the leader is changing; try again soon")))
         }
+        if let configuration = state.membership.current, let next = neededStop(configuration, state) {
+            let text = "writes would stop again at once, because \(next.cause); wait until it has a matching state"
+            return effects.add(.fail([call], RaftError(.unavailable, text)))
+        }
         guard writeStop(state) != nil else { return effects.add(.succeed(call)) }
         effects.warn("term \(state.currentTerm): an operator lets writes go on")
         record(nil, &state, &effects)
