@@ -3563,7 +3563,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[45] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[47] =
 {
   {
     "id",
@@ -4105,6 +4105,30 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "write_stop",
+    160,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, write_stop),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "is_closed",
+    161,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, is_closed),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -4125,6 +4149,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   42,   /* field[42] = has_program_version */
   33,   /* field[33] = holds_version */
   0,   /* field[0] = id */
+  46,   /* field[46] = is_closed */
   16,   /* field[16] = is_joint */
   17,   /* field[17] = is_removed */
   7,   /* field[7] = last_index */
@@ -4152,8 +4177,9 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   22,   /* field[22] = transfer_lag */
   20,   /* field[20] = transfer_target */
   36,   /* field[36] = unavailable_reason */
+  45,   /* field[45] = write_stop */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[11 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[12 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -4166,7 +4192,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[1
   { 120, 41 },
   { 130, 43 },
   { 150, 44 },
-  { 0, 45 }
+  { 160, 45 },
+  { 0, 47 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4176,10 +4203,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  45,
+  47,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  11,  raft__admin__v1__status_response__number_ranges,
+  12,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
@@ -6283,7 +6310,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[18] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[20] =
 {
   {
     "group",
@@ -6501,9 +6528,34 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "write_stop",
+    25,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, write_stop),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "closure",
+    26,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, closure),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
+  19,   /* field[19] = closure */
   17,   /* field[17] = cluster_version */
   12,   /* field[12] = durable_zones */
   8,   /* field[8] = generation */
@@ -6521,12 +6573,13 @@ static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   1,   /* field[1] = role */
   2,   /* field[2] = term */
   5,   /* field[5] = voters */
+  18,   /* field[18] = write_stop */
 };
 static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 20, 13 },
-  { 0, 18 }
+  { 0, 20 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6536,7 +6589,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  18,
+  20,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   2,  raft__admin__v1__replica__number_ranges,

@@ -80,6 +80,10 @@ public struct NodeStatus: Sendable {
     public var differingMembers: [NodeID] = []
     /// Why the cluster takes no writes after members have differed, with the ways on; nil if it takes them.
     public var writeStop: String?
+    /// Nil unless this node is closed.
+    package var difference: StateDifference?
+    /// Where the last state that a repair has replaced here differed.
+    package var differingField: String?
     /// On a leader: the last entry at which it compared the states of at least two members; 0 if it has compared none.
     public var comparedIndex: LogIndex = 0
     /// Set while the disk that holds the log is full or nearly full. As a leader, the node then refuses commands.
@@ -116,6 +120,8 @@ public struct NodeStatus: Sendable {
         if state.seals.copyThrough > 0 || writeStop != nil {
             writeStop = state.seals.stop?.text(field: state.differingField)
         }
+        if state.difference != nil || difference != nil { difference = state.difference }
+        if state.differingField != nil || differingField != nil { differingField = state.differingField }
         isResting = state.isResting
         if (logShortage == nil) != (state.room.ofDisk == nil) { logShortage = state.room.ofDisk }
     }

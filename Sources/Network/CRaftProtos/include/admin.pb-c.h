@@ -536,10 +536,18 @@ struct  Raft__Admin__V1__StatusResponse
    * Grows while the process writes or verifies snapshots.
    */
   uint64_t snapshot_progress;
+  /*
+   * Why the cluster takes no writes after members have differed. Empty if it takes them, and on a closed node.
+   */
+  char *write_stop;
+  /*
+   * Whether the node serves nothing because its state differs. unavailable_reason says where.
+   */
+  protobuf_c_boolean is_closed;
 };
 #define RAFT__ADMIN__V1__STATUS_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__status_response__descriptor) \
-    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, 0, 0, (char *)protobuf_c_empty_string, 0 }
+    , 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0,NULL, 0,NULL, (char *)protobuf_c_empty_string, 0, 0, 0, 0, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, NULL, 0,NULL, 0, (char *)protobuf_c_empty_string, NULL, 0, NULL, NULL, NULL, 0, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, NULL, (char *)protobuf_c_empty_string, NULL, 0, 0, (char *)protobuf_c_empty_string, 0, (char *)protobuf_c_empty_string, 0 }
 
 
 /*
@@ -1215,10 +1223,18 @@ struct  Raft__Admin__V1__Replica
    * The cluster version of its group. 0 while it does not know that.
    */
   uint64_t cluster_version;
+  /*
+   * Why its group takes no writes after replicas have differed. Empty if it takes them, and on a closed replica.
+   */
+  char *write_stop;
+  /*
+   * Why it serves nothing, if that is because its state differs.
+   */
+  char *closure;
 };
 #define RAFT__ADMIN__V1__REPLICA__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__admin__v1__replica__descriptor) \
-    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0 }
+    , (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, 0, 0, 0, 0,NULL, 0, (char *)protobuf_c_empty_string, 0, 0,NULL, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string }
 
 
 struct  Raft__Admin__V1__ListGroupsResponse
@@ -1440,12 +1456,12 @@ struct  Raft__Admin__V1__HeldItem
 {
   ProtobufCMessage base;
   /*
-   * The same on all members; empty for a hang.
+   * The same on all members; empty for the kinds hang, stop and closed.
    */
   char *id;
   char *group;
   /*
-   * command, timer, query, effect, state or hang.
+   * command, timer, query, effect, state, hang, divergence, stop (of writes) or closed (this member).
    */
   char *kind;
   /*

@@ -65,6 +65,8 @@ extension MemberStatus: MappedMessage {
         field.message(&application, &message.application)
         field.message(&links, &message.links)
         field(&comparedIndex, &message.compared_index)
+        field(&writeStop, &message.write_stop)
+        field(&isClosed, &message.is_closed)
         field.list(&differingMembers, &message.differing_members, &message.n_differing_members)
     }
 }

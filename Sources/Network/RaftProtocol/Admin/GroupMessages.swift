@@ -112,6 +112,10 @@ package struct GroupList: Hashable, MappedMessage {
         package var isJoint = false
         /// That of its group. 0 while it does not know that.
         package var clusterVersion: UInt64 = 0
+        /// See ``NodeStatus/currentWriteStop``.
+        package var writeStop: String?
+        /// See ``NodeStatus/closure``.
+        package var closure: String?
 
         package init(of group: String) { self.group = group }
     }
@@ -248,5 +252,7 @@ extension GroupList.Replica: MappedMessage {
         field(&recordedZone, &message.recorded_zone)
         field(&isJoint, &message.is_joint)
         field(&clusterVersion, &message.cluster_version)
+        field(&writeStop, &message.write_stop)
+        field(&closure, &message.closure)
     }
 }

@@ -31,6 +31,10 @@ package struct HeldRequest: Hashable, MappedMessage {
 
 package struct HeldResponse: Hashable, MappedMessage {
     package struct Item: Hashable, Sendable {
+        /// The kinds of a stop of writes, and of a member that is closed.
+        package static let stopKind = "stop"
+        package static let closedKind = "closed"
+
         package var id, group, kind, key, text: String
 
         package init(id: String, group: String, kind: String, key: String, text: String) {

@@ -95,6 +95,10 @@ package enum ClientMethods {
     package static let readRevocations = Method(
         id: 41, name: "raft.admin.v1.Node/ReadRevocations", purpose: .admin, roles: [.admin], also: [.backup])
     package static let held = Method(id: 40, name: "raft.admin.v1.Node/Held", purpose: .admin, roles: [.admin])
+    package static let acceptState = Method(
+        id: 61, name: "raft.admin.v1.Node/AcceptState", purpose: .admin, roles: [.admin])
+    package static let resumeWrites = Method(
+        id: 62, name: "raft.admin.v1.Node/ResumeWrites", purpose: .admin, roles: [.admin])
     package static let inspectActors = Method(
         id: 60, name: "raft.admin.v1.Node/InspectActors", purpose: .admin, roles: [.admin])
     package static let inGroup = Method(
@@ -227,6 +231,8 @@ package enum ClientMethods {
             method: readRevocations, kind: .unary, request: "raft.admin.v1.ReadRevocationsRequest",
             response: "raft.admin.v1.ReadRevocationsResponse"),
         .init(method: held, kind: .unary, request: "raft.admin.v1.HeldRequest", response: "raft.admin.v1.HeldResponse"),
+        .init(method: acceptState, kind: .unary, request: "raft.Empty", response: "raft.Empty"),
+        .init(method: resumeWrites, kind: .unary, request: "raft.Empty", response: "raft.Empty"),
         .init(
             method: inspectActors, kind: .unary, request: "raft.admin.v1.BareCBOR", response: "raft.admin.v1.BareCBOR"),
         .init(method: inGroup, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),

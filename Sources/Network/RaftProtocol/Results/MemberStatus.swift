@@ -177,6 +177,10 @@ public struct MemberStatus: Hashable, Sendable {
     /// The members whose state differs from that of most others, although they have applied the same entries. Set only
     /// by a leader.
     public var differingMembers: [NodeID] = []
+    /// See ``NodeStatus/currentWriteStop``.
+    package var writeStop: String?
+    /// Whether the node serves nothing because its state differs. ``unavailableReason`` says where.
+    package var isClosed = false
     /// The last entry after which the leader has compared the members' states; 0 if it has not yet. Set only by a
     /// leader.
     public var comparedIndex: LogIndex = 0

@@ -63,7 +63,7 @@ private final class GroupChannel: Channel {
     func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
         let inner = InGroupRequest(group: group, method: UInt32(method.id), request: request)
         do { return try await base.call(ClientMethods.inGroup, inner.encoded(), timeout: timeout) } catch {
-            guard error.code == .unimplemented else { throw error }
+            guard error.isFromSingleNode else { throw error }
             throw RPCStatus(refusing: "this is a single node, and has no groups; leave out --group")
         }
     }

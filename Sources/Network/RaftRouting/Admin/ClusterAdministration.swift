@@ -133,6 +133,16 @@ extension ClusterAdministration {
         try await router.ask(endpoint, ClientMethods.held, request.encoded(), nil, decode: HeldResponse.init)
     }
 
+    /// Makes one attempt to have the state of a closed voter replace all others. Needs a certificate of role `admin`.
+    package func acceptState(at endpoint: String, timeout: Duration? = nil) async throws(RaftClientError) {
+        try await router.ask(endpoint, ClientMethods.acceptState, [], timeout) { _ in }
+    }
+
+    /// Ends a stop of writes, if there is one. Needs a certificate of role `admin`.
+    package func resumeWrites(timeout: Duration? = nil) async throws(RaftClientError) {
+        try await router.call(ClientMethods.resumeWrites, [], isRead: false, timeout) { _ in }
+    }
+
     /// Returns the sessions in the state of one node. Needs a certificate of role `admin`, but no leader.
     public func listSessions(of endpoint: String, timeout: Duration? = nil) async throws(RaftClientError) -> SessionList
     {

@@ -52,6 +52,12 @@ extension Channel {
     }
 }
 
+extension RPCStatus {
+    /// For the failure of a call in a group: whether the server lacks the outer method, and not just the inner one. Only
+    /// the text of a host of 0.8.0 tells that.
+    var isFromSingleNode: Bool { code == .unimplemented && !message.contains("a group has no method") }
+}
+
 private struct Borrower: Connector {
     let group: String
     let pool: ConnectionPool
@@ -100,7 +106,7 @@ private final class BorrowedChannel: ChannelWrapper, DirectChannel {
         do {
             return try await base.call(outer, inner, timeout: timeout, endsInDoubt: endsInDoubt)
         } catch {
-            guard error.code == .unimplemented else { throw error }
+            guard error.isFromSingleNode else { throw error }
             throw RPCStatus(refusing: "this is a single node, and has no groups; call it without `group(_:)`")
         }
     }
