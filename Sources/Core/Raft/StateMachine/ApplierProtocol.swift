@@ -69,6 +69,8 @@ struct ApplierStart: Sendable {
         var unusable: [SnapshotID] = []
         var warnings: [String] = []
         var seals = SealStanding()
+        /// An entry that the log shows to be committed.
+        var committed: LogIndex = 0
     }
 }
 
