@@ -12,7 +12,12 @@ enum Snapshotting {
     /// Ignores events that do not concern snapshots.
     static func handle(_ event: Message.LocalEvent, _ state: inout NodeState, _ effects: inout Effects) {
         switch event {
+        case .snapshotBuilt(let manifest) where state.repair != nil && state.settings.sealsAnswers:
+            // It was too late to abort it.
+            effects.add(.fail(state.snapshots.end(manifest.id), unable("its state differs")))
+            effects.add(.discardSnapshot(manifest.id))
         case .snapshotBuilt(let manifest):
+            state.snapshots.provisional = state.snapshots.damaged == nil ? manifest.id : nil
             let callers = state.snapshots.end(manifest.id)
             state.snapshots.succeeded(now: state.now)
             state.record(manifest)
@@ -83,6 +88,7 @@ enum Snapshotting {
         build(&state, &effects)
         // The log and the older snapshots are all that is left of a snapshot that cannot be read.
         guard state.snapshots.damaged == nil, !state.hasUnsealedSnapshot else { return }
+        state.snapshots.provisional = nil
         purge(&state, held: held, lagging: lagging, &effects)
         prune(&state, &effects)
     }

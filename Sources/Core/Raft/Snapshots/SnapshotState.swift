@@ -24,6 +24,8 @@ struct SnapshotState: Sendable {
     private(set) var damaged: SnapshotID?
     /// The last few snapshots that could not be read. A peer that is being sent one of them gets another snapshot.
     private(set) var unreadable: [SnapshotID] = []
+    /// The newest snapshot, if this process has built it, and has kept the log and the snapshot before it while it awaits its seal.
+    var provisional: SnapshotID?
     var receiver = IncomingSnapshot()
     /// How many builds in a row have failed, and why the last one did.
     var failures = (count: 0, reason: "")

@@ -317,7 +317,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
         let view = StateSnapshot { [traps] sink in try traps.runOnState(.savingState) { try state.write(to: sink) } }
         var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
-        if clusterVersion >= .seals { front.seals = seals.encoded(through: lastApplied) }
+        if clusterVersion >= .seals {
+            front.seals = seals.encoded(through: lastApplied, hasMessages: takeSentMessages != nil)
+        }
         return SnapshotBuilder.Source(
             view: view, front: front, last: lastAppliedID, configuration: configuration, configurationID: id,
             clusterGenerationID: clusterGenerationID)

@@ -254,7 +254,8 @@ final class NodeHandle: PeerReceiver, Sendable {
             )
         }
         // A sole initial member has no first election that a survivor could refuse.
-        if let theirs = hello.history, theirs.isCommitted, theirs.id != mine.history?.id, hello.bootstrap == mine.bootstrap,
+        if let theirs = hello.history, theirs.isCommitted, theirs.id != mine.history?.id,
+            hello.bootstrap == mine.bootstrap,
             mine.bootstrap != nil, configuration?.members.map(\.id) == [mine.node]
         {
             let text =

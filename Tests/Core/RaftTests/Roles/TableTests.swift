@@ -19,6 +19,7 @@ struct TableTests {
             appendRead
         case tick, electionTimeout
         case overslept, paused, commitWaiters, wrote
+        case seals, resumeWrites, acceptState
         case snapshot, snapshotReply, triggerSnapshot, pushSnapshot, snapshotBuilt, snapshotFailed, snapshotUnreadable
         case snapshotInstalled, pieceWritten, pieceDurable, pieceFailed, awaitCopies, logUnreadable
 
@@ -64,6 +65,9 @@ struct TableTests {
             case .local(.overslept): [.overslept]
             case .local(.paused): [.paused]
             case .local(.wrote): [.wrote]
+            case .local(.seals): [.seals]
+            case .admin(.resumeWrites): [.resumeWrites]
+            case .admin(.acceptState): [.acceptState]
             case .local(.commitWaiters): [.commitWaiters]
             case .peer(.request(.snapshot, _)): [.snapshot]
             case .peer(.reply(.snapshot, _)): [.snapshotReply]
@@ -150,6 +154,9 @@ struct TableTests {
             case .overslept: return .overslept(.seconds(9))
             case .paused: return .paused(.ms(200))
             case .wrote: return .local(.wrote(1, near: 2))
+            case .seals: return .local(.seals(.standing(SealStanding())))
+            case .resumeWrites: return .admin(.resumeWrites(Caller().completion))
+            case .acceptState: return .admin(.acceptState(Caller().completion))
             case .commitWaiters: return .commitWaiters(arePresent: false)
             case .snapshot: return request(.snapshot(piece(of: manifest(7, 4), term: 5, leader: 2, stream: stream)))
             case .snapshotReply:
@@ -289,6 +296,13 @@ struct TableTests {
         .commitWaiters: Array(repeating: drop, count: 5),
         .paused: Array(repeating: drop, count: 5),
         .wrote: Array(repeating: drop, count: 5),
+        // SealTests has the members that differ.
+        .seals: Array(repeating: drop, count: 5),
+        .resumeWrites: [
+            Cell(.stay, "fail notLeader"), Cell(.stay, "fail notLeader"), Cell(.stay, "fail notLeader"),
+            Cell(.stay, "fail unavailable"), Cell(.stay, "fail notLeader"),
+        ],
+        .acceptState: Array(repeating: Cell(.stay, "fail invalidConfiguration"), count: 5),
         .applyFailed: [
             Cell(.become(machine)), Cell(.become(machine)), Cell(.become(machine)),
             Cell(.become(machine), "end streams"), Cell(.become(machine)),

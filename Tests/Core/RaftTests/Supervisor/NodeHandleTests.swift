@@ -49,7 +49,8 @@ struct NodeHandleTests {
         var status = handle.status
         status.configuration = Desk<FollowerRules>.configuration([1])
         let history = ClusterHistory(id: 4, isCommitted: true)
-        handle.publish(status, configurationID: LogID(1, 0), clusterGenerationID: 11, history: isOwnHistory ? history : nil)
+        handle.publish(
+            status, configurationID: LogID(1, 0), clusterGenerationID: 11, history: isOwnHistory ? history : nil)
         var survivor = hello(2)
         survivor.history = history
         _ = handle.admit(survivor)

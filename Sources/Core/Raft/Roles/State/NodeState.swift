@@ -146,7 +146,8 @@ struct NodeState: ~Copyable, Sendable {
 
     init(
         settings: Configuration, recovered: RecoveredLog, membership: MembershipHistory, applied: LogID,
-        committed: LogIndex = 0, joinedExistingCluster: Bool = false, historyID: UInt64? = nil, random: RandomSource, now: Instant,
+        committed: LogIndex = 0, joinedExistingCluster: Bool = false, historyID: UInt64? = nil, random: RandomSource,
+        now: Instant,
         snapshots: SnapshotState? = nil
     ) {
         self.settings = settings

@@ -111,7 +111,7 @@ struct ReplayChecker {
             : "Either `apply` has changed for old entries, or it is not deterministic. Nothing was changed, so the earlier program still starts"
         throw RaftError(
             .stateMachine,
-            "\(finding). \(cause). To accept the new state, set acceptsChangedReplay, or remove the file `applied` from the data directory: see docs/library/change-your-program.md"
+            "\(finding). \(cause). To accept the new state, set acceptsChangedReplay: see docs/library/change-your-program.md"
         )
     }
 

@@ -50,7 +50,10 @@ extension LeaderRules {
     mutating func appendSeals(_ state: inout NodeState, _ effects: inout Effects) {
         // The successor that was asked to campaign would have a shorter log than this voter.
         guard transfer?.isSent != true, membershipWork.stepDownDeadline == nil else { return }
-        for seal in exchange(&sealing.waiting, with: []) { append(.seal(seal), &state, &effects) }
+        for var seal in exchange(&sealing.waiting, with: []) {
+            seal.isDuringStop = writeStop(state) != nil
+            append(.seal(seal), &state, &effects)
+        }
     }
 
     func append(_ note: SealNote, _ state: inout NodeState, _ effects: inout Effects) {

@@ -118,8 +118,8 @@ extension LeaderRules {
             let text = "writes would stop again at once, because \(next.cause); wait until it has a matching state"
             return effects.add(.fail([call], RaftError(.unavailable, text)))
         }
-        guard writeStop(state) != nil else { return effects.add(.succeed(call)) }
-        effects.warn("term \(state.currentTerm): an operator lets writes go on")
+        // It is logged even without a known stop, because the others may know of one.
+        if writeStop(state) != nil { effects.warn("term \(state.currentTerm): an operator lets writes go on") }
         record(nil, &state, &effects)
         sealing.callers.append(call)
     }
@@ -136,6 +136,13 @@ extension LeaderRules {
 
     // MARK: No voter matches
 
+    /// Whether a voter may yet turn out to have the sealed state, and could then take over.
+    private func mayMatch(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
+        // A closed member that asks for no snapshot is restoring one.
+        if peer.facts.isClosed { return peer.facts.neededState == nil && state.snapshots.isEnabled }
+        return !peer.facts.isTrapped && peer.nextIndex > state.log.purged.index
+    }
+
     private mutating func seekAcceptedState(
         _ configuration: ClusterConfiguration, _ state: inout NodeState, _ effects: inout Effects
     ) {
@@ -143,9 +150,7 @@ extension LeaderRules {
         let copies = DataCopies(configuration, progress, state)
         let voters = progress.filter { configuration.isVoter($0.peer) && copies.keepsData($0.peer) }
         let present = voters.filter { !copies.isSilent($0.peer) }
-        // One that may match takes over, unless it cannot apply the log.
-        let purged = state.log.purged.index
-        guard present.allSatisfy({ $0.facts.isClosed || $0.facts.isTrapped || $0.nextIndex <= purged }) else { return }
+        guard !present.contains(where: { mayMatch($0, state) }) else { return }
         let isChangeDeclared =
             state.settings.acceptsChangedReplay && state.difference?.isFromOtherBuild == true
             && present.count(where: \.facts.isClosed) == voters.count

@@ -1,7 +1,7 @@
 // What operators and applications do about seals and differences.
 
 extension RaftNode {
-    /// Ends a stop of writes. Call it on the leader; it succeeds at once if there is no stop.
+    /// Ends a stop of writes. Call it on the leader. It also succeeds if there is no stop.
     package func resumeWrites(within timeout: Duration, _ done: @escaping @Sendable (Result<Void, RaftError>) -> Void) {
         let call = PendingCompletion(done)
         offer(.admin(.resumeWrites(call)), call)

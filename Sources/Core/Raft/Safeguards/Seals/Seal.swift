@@ -34,6 +34,8 @@ package struct Seal: Hashable, Sendable {
     var build: UInt64
     /// A byte of each of the first parts, by which a member finds the entry at which it differs.
     var marks: [UInt8]
+    /// Whether its leader knows of a stop. One with files of its own forgets that at a start, and so ends the stop.
+    var isDuringStop = false
 }
 
 /// The record that a group takes no writes, because too few of its members have the state that answered.
@@ -72,7 +74,7 @@ package enum SealNote: Hashable, Sendable {
         var bytes = [Self.tag]
         switch self {
         case .seal(let seal):
-            bytes.append(1)
+            bytes.append(seal.isDuringStop ? 4 : 1)
             for index in [seal.after, seal.first, seal.through] { bytes.put(index.rawValue) }
             bytes.put(seal.sum)
             bytes.put(seal.build)
@@ -92,11 +94,12 @@ package enum SealNote: Hashable, Sendable {
         var rest = ByteReader(payload.dropFirst(), of: "seal")
         do throws(RaftError) {
             switch try rest.take(UInt8.self) {
-            case 1:
+            case let kind where kind == 1 || kind == 4:
                 self = .seal(
                     Seal(
                         after: try rest.takeIndex(), first: try rest.takeIndex(), through: try rest.takeIndex(),
-                        sum: try rest.take(UInt64.self), build: try rest.take(UInt64.self), marks: Array(rest.rest)))
+                        sum: try rest.take(UInt64.self), build: try rest.take(UInt64.self), marks: Array(rest.rest),
+                        isDuringStop: kind == 4))
             case 2: self = .stop(try rest.takeStop())
             case 3: self = .resume
             default: return nil

@@ -43,7 +43,8 @@ final class SealChecker {
         let last = start.logEnd.index
         let first = max(applier.lastAppliedID.index.next, last.advanced(by: -Self.searchedEntryCount))
         guard applier.settings.sealsAnswers, first <= last,
-            let batch = try? applier.reader.readNow(from: first, through: last, maximumBytes: applier.settings.maximumApplyBytes)
+            let batch = try? applier.reader.readNow(
+                from: first, through: last, maximumBytes: applier.settings.maximumApplyBytes)
         else { return 0 }
         for position in (0..<batch.count).reversed() where batch.kind(at: position) == .blank {
             if case .seal(let seal)? = SealNote(batch[position].payload) { return min(seal.through, last) }
@@ -64,7 +65,9 @@ final class SealChecker {
         report(to: applier.node)
     }
 
-    func encoded(through last: LogIndex) -> [UInt8] { ledger.encoded(through: last) }
+    func encoded(through last: LogIndex, hasMessages: Bool) -> [UInt8] {
+        ledger.encoded(through: last, mayOmitParts: isChecking && hasMessages)
+    }
 
     // MARK: Applying
 

@@ -61,7 +61,9 @@ struct SealLedger: Equatable, Sendable {
 
     mutating func apply(_ note: SealNote, at index: LogIndex) {
         switch note {
-        case .seal(let seal): forget(through: min(seal.through, index))
+        case .seal(let seal):
+            forget(through: min(seal.through, index))
+            if !seal.isDuringStop { stop = nil }
         case .stop(let begun): stop = begun
         case .resume: stop = nil
         }
@@ -71,8 +73,10 @@ struct SealLedger: Equatable, Sendable {
     // MARK: Bytes
 
     /// Empty if a replica that restores the snapshot needs nothing. docs/reference/formats.md has the layout.
-    func encoded(through last: LogIndex) -> [UInt8] {
-        guard stop != nil || !parts.isEmpty else { return [] }
+    ///
+    /// - Parameter mayOmitParts: whether the leader can have a part where this replica has none, as with messages.
+    func encoded(through last: LogIndex, mayOmitParts: Bool = false) -> [UInt8] {
+        guard stop != nil || !parts.isEmpty || mayOmitParts && knownAfter < last else { return [] }
         var bytes: [UInt8] = []
         for index in [last, knownAfter, copyThrough] { bytes.put(index.rawValue) }
         bytes.append(stop == nil ? 0 : 1)

@@ -38,6 +38,11 @@ extension NodeState {
         effects.add(.setGate(.outvoted(found)))
         if snapshots.building != nil { effects.add(.abortBuild) }
         stopRelayingSnapshot(&effects)
+        // A start would restore it, and so could not reach the sealed state even with the earlier build.
+        if let id = snapshots.provisional.take(), id == snapshots.newest?.id {
+            snapshots.noteDamage(id)
+            effects.add(.discardSnapshot(id))
+        }
     }
 
     /// Takes an operator's word that this node's state is to replace all others. The leader acts on it.

@@ -41,7 +41,9 @@ struct SealLedgerTests {
         #expect(try SealLedger(decoding: bytes, through: 7) == saved)
         #expect(try SealLedger(decoding: bytes, through: 1000) == SealLedger(after: 1000))
         #expect(throws: RaftError.self) { try SealLedger(decoding: bytes.dropLast(), through: 7) }
-        #expect(SealLedger(after: 3).encoded(through: 7).isEmpty)
+        let quiet = SealLedger(after: 3)
+        #expect(quiet.encoded(through: 7).isEmpty)
+        #expect(try SealLedger(decoding: quiet.encoded(through: 7, mayOmitParts: true), through: 7) == quiet)
     }
 
     @Test("Notes come back from their bytes, and no range in one can trap")

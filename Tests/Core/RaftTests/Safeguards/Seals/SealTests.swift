@@ -6,7 +6,9 @@ import Testing
 @Suite("The state that answered wins")
 struct SealTests {
     private typealias Build = SealLab.Build
-    private let (usual, second, third) = (Build(), Build(position: 1), Build(position: 2))
+    private let usual = Build()
+    private let second = Build(position: 1)
+    private let third = Build(position: 2)
 
     @Test("A correct program pays one entry for a busy heartbeat, and none when it is idle")
     func cost() throws {
@@ -102,17 +104,24 @@ struct SealTests {
         #expect(try lab.allKeepLedger())
     }
 
-    @Test("A member that differs makes no snapshot, and keeps the log before one that is not sealed")
+    @Test(
+        "A snapshot before the seal purges nothing, and goes if the seal fails, so that the earlier build matches again"
+    )
     func snapshots() throws {
-        let lab = try SealLab([usual, usual, Build(position: 1, restores: false)])
+        let lab = try SealLab([usual])
         try lab.claim()
-        lab.network.setCut(true, from: 1, to: 2)
-        try lab.claim()
-        let manifest = try lab.result { lab.nodes[3]?.triggerSnapshot(completion: $0) }.get()
-        lab.network.setCut(false, from: 1, to: 2)
-        lab.pass(.seconds(3))
-        #expect(manifest.last.index > 2 && lab.nodes[3]?.status.purged == 0)
-        #expect(try lab.result { lab.nodes[3]?.triggerSnapshot(completion: $0) }.failure?.code == .snapshotFailed)
+        let first = try lab.result { lab.nodes[1]?.triggerSnapshot(completion: $0) }.get()
+        #expect(lab.nodes[1]?.status.purged == 0)
+        lab.pass(.seconds(1))
+        #expect(lab.nodes[1]?.status.purged == first.last.index)
+
+        let desk = Desk(FollowerRules(), term: 2, log: [1, 2])
+        desk.state.snapshots = SnapshotState(builder: first.id.builder, isEnabled: true, now: desk.now)
+        desk.state.seals.unsealedFrom = 1
+        var effects = Effects()
+        Snapshotting.handle(.snapshotBuilt(first), &desk.state, &effects)
+        desk.state.close(for: StateDifference("differs"), &effects)
+        #expect(effects.list.map(Act.init).contains(.discardSnapshot))
     }
 
     @Test("A member that cannot restore the matching state stays up, votes, and asks for an update")

@@ -34,6 +34,7 @@ extension LeaderRules {
     ) {
         // A member that has just started says only with its first answer whether it differs.
         guard var common = commonVersions(configuration, state), !keepsWayBack(state),
+            !hasUncheckedSeals(configuration, state),
             progress.allSatisfy({ $0.facts.hasAnsweredHeartbeat || !configuration.contains($0.peer) })
         else { return }
         if let share = state.settings.environment.share {
@@ -50,6 +51,11 @@ extension LeaderRules {
         }
         let policy = configuration.policy
         return common.cluster > policy.version || common.application > policy.applicationVersion
+    }
+
+    /// Whether this leader has yet to compare its state with the seals of earlier terms.
+    private func hasUncheckedSeals(_ configuration: ClusterConfiguration, _ state: borrowing NodeState) -> Bool {
+        state.settings.sealsAnswers && configuration.policy.version >= .seals && state.lastApplied < openingIndex
     }
 
     /// A migration could not be undone, and the earlier build may be the only one that gives the sealed answers.
@@ -71,6 +77,9 @@ extension LeaderRules {
                 .invalidConfiguration,
                 "no version rises while the states of members differ, so that the earlier build can come back; see `raft status`"
             )
+        }
+        guard !hasUncheckedSeals(configuration, state) else {
+            return RaftError(.unavailable, "the new leader is still applying its log; try again soon")
         }
         func lack(of versions: SupportedVersions, isWitness: Bool) -> String? {
             if versions.cluster < wanted.version { return "can read version \(versions.cluster)" }
