@@ -55,9 +55,9 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         ///
         /// Ask the leader or another node.
         public static let tooStale = Code("tooStale")
-        /// This node serves nothing until it has caught up, or has replaced a wrong state. Nothing happened.
+        /// This node has not caught up or is closed, or writes are stopped. Nothing happened.
         ///
-        /// Ask another node.
+        /// Ask another node, or see `docs/operations/repair.md`.
         public static let unavailable = Code("unavailable")
         /// The command's option `term` names one term, and the node leads in another. Nothing happened.
         ///
@@ -92,7 +92,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         ///
         /// Name another node, or do nothing.
         public static let alreadyLeader = Code("alreadyLeader")
-        /// That node's preference is ``LeadershipPreference/never``, it is a witness, its state was outvoted, or it
+        /// That node's preference is ``LeadershipPreference/never``, it is a witness or closed, or it
         /// does not reach a majority of the voters. Nothing happened.
         ///
         /// Name another node.
