@@ -6,8 +6,6 @@
 /// The question is a request for a read index in term 0, which every release refuses at once in every role.
 struct StartSurvey: Sendable {
     private static let logInterval = Duration.seconds(60)
-    /// A lost history goes unnoticed with a chance of one in this many for each of its terms.
-    static let maximumSkippedTerms: UInt64 = 1000
 
     /// Nil before the survey, and once this node has heard a leader.
     private var startedAt: Instant?
@@ -23,7 +21,6 @@ struct StartSurvey: Sendable {
     private var termAtStart: Term = 0
     private var highestTerm: Term = 0
     private var loggedAt: Instant?
-    private var hasSkippedTerms = false
 
     mutating func begin(in term: Term, now: Instant) {
         termAtStart = term
@@ -52,15 +49,6 @@ struct StartSurvey: Sendable {
         if waited < timeout.lowerBound, !silentMembers(state).isEmpty { return false }
         // A member that has just started does not know what it had committed. So the newest log gets time to win.
         return lastLog >= newestLog || waited >= timeout.upperBound * 2
-    }
-
-    /// Whether this node's next campaign must skip terms. True at most once.
-    ///
-    /// A silent voter may have entries of terms that an old copy does not know. Other entries with the same ids would pass for them.
-    mutating func skipsTerms(in configuration: ClusterConfiguration?, of me: NodeID) -> Bool {
-        guard startedAt != nil, !hasSkippedTerms else { return false }
-        hasSkippedTerms = configuration?.voters.contains { $0 != me && !answered.contains($0) } ?? false
-        return hasSkippedTerms
     }
 
     private func silentMembers(_ state: borrowing NodeState) -> [NodeID] {

@@ -278,11 +278,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             digester.digest(in: self)
             settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
             let standing = seals.firstReport()
-            let committed = seals.sealedCommit(at: start, in: self)
-            start.findings.withLock {
-                $0.seals = standing
-                $0.committed = committed
-            }
+            start.findings.withLock { $0.seals = standing }
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
             failure = error

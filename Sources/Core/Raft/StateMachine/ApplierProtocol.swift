@@ -69,8 +69,6 @@ struct ApplierStart: Sendable {
         var unusable: [SnapshotID] = []
         var warnings: [String] = []
         var seals = SealStanding()
-        /// An entry that the log shows to be committed.
-        var committed: LogIndex = 0
     }
 }
 

@@ -253,16 +253,6 @@ final class NodeHandle: PeerReceiver, Sendable {
                 "node \(hello.node) belongs to another cluster of the name \(mine.cluster): one of the two was bootstrapped with other members, restored from another snapshot, or recovered; to join this one, a node needs an empty data directory. `raft status` shows their generations. To replace both, restore every member with --supersede"
             )
         }
-        // A sole initial member has no first election that a survivor could refuse.
-        if let theirs = hello.history, theirs.isCommitted, theirs.id != mine.history?.id,
-            hello.bootstrap == mine.bootstrap,
-            mine.bootstrap != nil, configuration?.members.map(\.id) == [mine.node]
-        {
-            let text =
-                "node \(hello.node) belongs to a cluster that began with the same bootstrap as node \(mine.node), and has grown since. So node \(mine.node) has lost its data, and was bootstrapped again: replace it, with an empty data directory. To begin anew instead, stop the other members first"
-            mailbox.post(.local(.applyFailed(RaftError(.alreadyInitialized, text))))
-            return .refused(text)
-        }
         if let theirs = hello.history, let ours = mine.history, theirs.isCommitted, ours.isCommitted,
             theirs.id != ours.id
         {

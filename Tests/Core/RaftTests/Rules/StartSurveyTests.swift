@@ -56,18 +56,6 @@ struct StartSurveyTests {
         #expect(grants(led, last: LogID(2, 2)))
     }
 
-    @Test("Its first campaign skips terms only beside a silent voter, which may have entries of the next ones")
-    func skippedTerms() {
-        let desk = started()
-        let members = desk.state.membership.current
-        answer(desk, from: 2)
-        var survey = desk.state.survey
-        #expect([survey.skipsTerms(in: members, of: 1), survey.skipsTerms(in: members, of: 1)] == [true, false])
-        answer(desk, from: 3)
-        let skips = desk.state.survey.skipsTerms(in: members, of: 1)
-        #expect(!skips)
-    }
-
     @Test("A newer log that is not known to be committed only delays the other candidates")
     func newerLog() {
         let desk = started()

@@ -43,21 +43,6 @@ struct NodeHandleTests {
         #expect(reason.contains("upgrade all members to 0.8.0 first"))
     }
 
-    @Test("A sole member stops when the cluster that grew from its bootstrap greets it", arguments: [false, true])
-    func secondBootstrap(isOwnHistory: Bool) {
-        let handle = handle()
-        var status = handle.status
-        status.configuration = Desk<FollowerRules>.configuration([1])
-        let history = ClusterHistory(id: 4, isCommitted: true)
-        handle.publish(
-            status, configurationID: LogID(1, 0), clusterGenerationID: 11, history: isOwnHistory ? history : nil)
-        var survivor = hello(2)
-        survivor.history = history
-        _ = handle.admit(survivor)
-        let stops = handle.mailbox.close().contains { if case .local(.applyFailed) = $0 { true } else { false } }
-        #expect(stops != isOwnHistory)
-    }
-
     @Test("Its hello message identifies the node")
     func says() {
         var expected = Hello(

@@ -91,10 +91,7 @@ struct CandidateRules: RoleRules {
     }
 
     private mutating func startVote(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        var term = state.currentTerm.next
-        if !state.needsAllVoters, state.survey.skipsTerms(in: state.membership.current, of: state.me) {
-            term = Term(term.rawValue + 1 + state.random.next() % StartSurvey.maximumSkippedTerms)
-        }
+        let term = state.currentTerm.next
         round = state.random.next()
         granted = []
         hasAsked = false

@@ -146,8 +146,7 @@ struct NodeState: ~Copyable, Sendable {
 
     init(
         settings: Configuration, recovered: RecoveredLog, membership: MembershipHistory, applied: LogID,
-        committed: LogIndex = 0, joinedExistingCluster: Bool = false, historyID: UInt64? = nil, random: RandomSource,
-        now: Instant,
+        joinedExistingCluster: Bool = false, historyID: UInt64? = nil, random: RandomSource, now: Instant,
         snapshots: SnapshotState? = nil
     ) {
         self.settings = settings
@@ -176,7 +175,7 @@ struct NodeState: ~Copyable, Sendable {
             byteCount: recovered.byteCount)
         durableIndex = recovered.last.index
         self.membership = membership
-        commitIndexAtStart = max(applied.index, committed, recovered.purged.index, snapshots.newest?.last.index ?? 0)
+        commitIndexAtStart = max(applied.index, recovered.purged.index, snapshots.newest?.last.index ?? 0)
         commitIndex = commitIndexAtStart
         applyOrdered = applied.index
         lastApplied = applied.index

@@ -1,7 +1,5 @@
 /// The part of an ``Applier`` that makes the seals of a leader, and compares this replica with those in the log.
 final class SealChecker {
-    private static let searchedEntryCount = 256
-
     /// False if this replica abstains. As a leader it then writes empty seals, so that the others can purge.
     let isChecking: Bool
     private let build: UInt64
@@ -35,21 +33,6 @@ final class SealChecker {
         if applier.settings.skippedEntries.contains(where: { applied < $0.index && $0.index <= start.logEnd.index }) {
             acceptedThrough = start.logEnd.index
         }
-    }
-
-    /// The last entry that a seal near the end of the log shows to be committed; 0 if there is none. A start knows no other
-    /// commit beyond its state, and must not give up such an entry to old copies.
-    func sealedCommit(at start: ApplierStart, in applier: isolated some ApplierContext) -> LogIndex {
-        let last = start.logEnd.index
-        let first = max(applier.lastAppliedID.index.next, last.advanced(by: -Self.searchedEntryCount))
-        guard applier.settings.sealsAnswers, first <= last,
-            let batch = try? applier.reader.readNow(
-                from: first, through: last, maximumBytes: applier.settings.maximumApplyBytes)
-        else { return 0 }
-        for position in (0..<batch.count).reversed() where batch.kind(at: position) == .blank {
-            if case .seal(let seal)? = SealNote(batch[position].payload) { return min(seal.through, last) }
-        }
-        return 0
     }
 
     /// Ends the start. From now on each change is reported.

@@ -123,19 +123,19 @@ actor NodeLifecycle {
             recovery.unusable += findings.unusable
             switch result {
             case .success(let applied):
-                resume(start) { [recovery] in $0.run(recovery, applied: applied ?? .zero, findings, start) }
+                resume(start) { [recovery] in $0.run(recovery, applied: applied ?? .zero, findings.seals, start) }
             case .failure(let error): resume(start) { $0.fail(start, error) }
             }
         }
     }
 
     /// Starts the transport, and lets the Supervisor begin the first role.
-    private func run(_ recovery: SnapshotRecovery, applied: LogID, _ findings: ApplierStart.Findings, _ start: Start) {
+    private func run(_ recovery: SnapshotRecovery, applied: LogID, _ seals: SealStanding, _ start: Start) {
         guard state == .opening else {
             return fail(start, RaftError(.stopped, "the node was stopped during its start"))
         }
-        var node = makeNodeState(recovery, applied: applied, committed: findings.committed)
-        node.seals = findings.seals
+        var node = makeNodeState(recovery, applied: applied)
+        node.seals = seals
         let incarnation = recovery.log.incarnation
         parts.applier.gate.begin(node.beginFloor(isFounding: start.initialConfiguration != nil))
         var status = NodeStatus(node, role: .learner, cluster: settings.cluster, incarnation: incarnation)
@@ -165,11 +165,11 @@ actor NodeLifecycle {
         start.supervisor.begin(node, with: takeHeld(), start.call)
     }
 
-    private func makeNodeState(_ recovery: SnapshotRecovery, applied: LogID, committed: LogIndex) -> NodeState {
+    private func makeNodeState(_ recovery: SnapshotRecovery, applied: LogID) -> NodeState {
         let incarnation = recovery.log.incarnation
         var node = NodeState(
             settings: settings, recovered: recovery.log, membership: recovery.membership, applied: applied,
-            committed: committed, joinedExistingCluster: parts.handle.joinedExistingCluster(incarnation),
+            joinedExistingCluster: parts.handle.joinedExistingCluster(incarnation),
             historyID: parts.handle.keptHistoryID, random: RandomSource(seed: parts.roleSeed), now: loops.loop.now,
             snapshots: SnapshotState(
                 builder: incarnation, isEnabled: stores.snapshots != nil && parts.applier.makesSnapshots,

@@ -24,17 +24,6 @@ struct SealTests {
         #expect(lab.closed.isEmpty && lab.leader?.status.writeStop == nil)
     }
 
-    @Test("After a kill, a member knows that its sealed entries are committed")
-    func sealedCommit() throws {
-        let lab = try SealLab([usual, usual, usual])
-        try lab.claim()
-        let claimed = try #require(lab.leader).status.commitIndex
-        lab.pass(.seconds(1))
-        for id: NodeID in [1, 2, 3] { lab.kill(id) }
-        try lab.start(3, usual)
-        #expect(lab.nodes[3]?.status.commitIndex == claimed)
-    }
-
     @Test("One odd member is closed and repaired, and stops nothing")
     func oddMember() throws {
         let lab = try SealLab([usual, usual, second])
