@@ -40,6 +40,7 @@ enum Snapshotting {
                 index <= min(state.snapshots.newest?.last.index ?? 0, state.lastApplied),
                 let term = state.log.term(at: index)
             else { break }
+            state.snapshots.provisional = nil
             state.purge(through: LogID(term: term, index: index), &effects)
         case .snapshotInstalled(let manifest):
             effects.info("the state machine continues from \(manifest)")
