@@ -16,7 +16,9 @@ extension Simulation {
         let stopped = data[Int(random.next() % UInt64(data.count))]
         let running = core.filter { $0 !== stopped }
         stopped.crash(losingPower: false)
-        if !running.isEmpty, random.next() % 2 == 0 { workload.beginTrial(writes: 3, among: running) }
+        if !running.isEmpty, random.next() % 2 == 0 {
+            workload.beginTrial(writes: 3, among: running, allowsRefusals: true)
+        }
         try run(for: timeout * Int(random.next() % 4))
         say("slip: a recovery from \(stopped.id) beside \(running.map(\.id))")
         do {

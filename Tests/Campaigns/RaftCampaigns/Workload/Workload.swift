@@ -482,15 +482,17 @@ package final class Workload: @unchecked Sendable {
     var trialIsDone: Bool { trial.writes == 0 }
 
     /// Makes this many writes at the current leader, one after another (L14).
-    func beginTrial(writes: Int, among nodes: [SimulatedNode]) {
+    ///
+    /// - Parameter allowsRefusals: whether the leader may lack a quorum, so that its uncommitted entries pile up.
+    func beginTrial(writes: Int, among nodes: [SimulatedNode], allowsRefusals: Bool = false) {
         trial = (writes, 0)
-        nextTrial(among: nodes)
+        nextTrial(among: nodes, allowsRefusals: allowsRefusals)
     }
 
-    private func nextTrial(among nodes: [SimulatedNode]) {
+    private func nextTrial(among nodes: [SimulatedNode], allowsRefusals: Bool) {
         guard trial.writes > 0 else { return }
         let again = { @Sendable [self] (pause: Int64) in
-            scheduler.schedule(after: pause) { [self] in nextTrial(among: nodes) }
+            scheduler.schedule(after: pause) { [self] in nextTrial(among: nodes, allowsRefusals: allowsRefusals) }
         }
         let leader = nodes.filter { $0.role == .leader }.max { $0.term < $1.term }
         guard let node = leader else { return again(10_000_000) }
@@ -501,7 +503,7 @@ package final class Workload: @unchecked Sendable {
             }
             // A few refusals are allowed: the node may be writing something of its own, such as the end of a session.
             if [.overloaded, .outOfSpace].contains(error.code) { trial.refusals += 1 }
-            if trial.refusals > 2 {
+            if trial.refusals > 2, !allowsRefusals {
                 checker.fail("L14", "node \(node.id) refused a write although no other is waiting: \(error)")
             }
             again(100_000_000)
