@@ -18,8 +18,10 @@ public protocol PeerMemory: AnyObject, Sendable {
     func remember(_ incarnation: Incarnation, of node: NodeID) throws
 }
 
-// The keys of a ``PeerMemory`` that are no members. They end with "zone" and "witn" in ASCII.
+// The keys of a ``PeerMemory`` that are no members. The last two end with "zone" and "witn" in ASCII.
 extension NodeID {
+    /// The commit index at which a leader has contradicted the node.
+    static let contradictionKey = NodeID(.max)
     /// The fingerprint of the node's ``ZoneSetting``.
     package static let zoneKey = NodeID(0xFFFF_FFFF_7A6F_6E65 as UInt64)
     /// The node's own incarnation, once that has stored entries as a witness.

@@ -40,3 +40,15 @@ extension NodeState {
         )
     }
 }
+
+extension RecoveredLog {
+    /// The commit index at which a leader has contradicted this log; nil if none has.
+    ///
+    /// - Parameter memory: Reads the node's ``PeerMemory``.
+    func contradictedCommit(in memory: (NodeID) -> Incarnation?) -> LogIndex? {
+        guard let record = memory(.contradictionKey) else { return nil }
+        let index = LogIndex(record.rawValue)
+        // A recovery leaves the record behind, because its log begins far beyond.
+        return purged.index <= index && index <= last.index ? index : nil
+    }
+}

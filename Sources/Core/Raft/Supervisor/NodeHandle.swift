@@ -122,12 +122,12 @@ final class NodeHandle: PeerReceiver, Sendable {
     /// - Throws: The error of the peer memory if it cannot be written.
     func keepHistoryID(_ id: UInt64) throws { try peers.remember(Incarnation(rawValue: id), of: 0) }
 
-    /// The commit index at which a leader has contradicted this node. It is stored under the highest node id.
-    var keptContradiction: LogIndex? { peers.incarnation(of: NodeID(.max)).map { LogIndex($0.rawValue) } }
+    /// The commit index at which a leader has contradicted this log; nil if none has.
+    func keptContradiction(of log: RecoveredLog) -> LogIndex? { log.contradictedCommit(in: peers.incarnation(of:)) }
 
     /// - Throws: The error of the peer memory if it cannot be written.
     func keepContradiction(at index: LogIndex) throws {
-        try peers.remember(Incarnation(rawValue: index.rawValue), of: NodeID(.max))
+        try peers.remember(Incarnation(rawValue: index.rawValue), of: .contradictionKey)
     }
 
     /// Records on disk that this incarnation's log begins with a leader's entries. It is stored under the node's own

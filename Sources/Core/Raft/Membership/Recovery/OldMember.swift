@@ -48,7 +48,8 @@ extension OldMember {
     init(_ status: NodeStatus, _ hello: Hello, hearsLeader: Bool, isOutvoted: Bool) {
         let hasDataAside = hello.isRejoining && !status.hasRejoined
         self.init(status.id, end: hasDataAside ? Self.rejoining : .at(status.last))
-        let isRunning = status.role != .stopped
+        // A member that a leader has contradicted keeps its role, but takes no part.
+        let isRunning = status.role != .stopped && status.stopReason == nil
         voter = isRunning ? status.incarnation : nil
         generation = hello.bootstrap.map { status.configuration?.generation(id: $0).id ?? $0 }
         hasLeader = status.role == .leader || (isRunning && hearsLeader)

@@ -83,7 +83,7 @@ package struct RecoveryPlan: Hashable, Sendable {
         }
         var rule = RecoveryRule(
             from: me, through: survivor.last, configuration: old, generation: parent ?? survivor.generationID)
-        rule.voter = condition.damaged.contains(me) ? nil : survivor.incarnation
+        rule.voter = condition.voter(survivor)
         rule.ownLoss = condition.ownLoss
         rule.others = others.filter { !isForeign($0) }.map { condition.member($0, of: old) } + condition.answers
         rule.acceptsLoss = condition.acceptsLoss
@@ -199,9 +199,14 @@ extension RecoveryPlan {
 
         package init() {}
 
+        /// The incarnation with which a member would vote if it were started; nil if it would not.
+        fileprivate func voter(_ member: Survivor) -> Incarnation? {
+            damaged.contains(member.node) || member.isContradicted ? nil : member.incarnation
+        }
+
         fileprivate func member(_ other: Survivor, of configuration: ClusterConfiguration) -> OldMember {
             var member = OldMember(other.node, end: .at(other.last))
-            member.voter = damaged.contains(other.node) ? nil : other.incarnation
+            member.voter = voter(other)
             if configuration.isWitness(other.node) || other.configuration.isWitness(other.node) {
                 member.defect = .witness
             } else if other.configuration.isRemoved(other.node, other.incarnation) {

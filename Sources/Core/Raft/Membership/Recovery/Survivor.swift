@@ -17,6 +17,8 @@ package struct Survivor: Hashable, Sendable {
     package var met: [NodeID: Incarnation]
     /// See ``Hello/bootstrap``; nil if it is not known.
     package var generation: UInt64?
+    /// Whether a leader has contradicted its committed entries, so that it never votes again.
+    package var isContradicted = false
 
     package init(
         cluster: String, node: NodeID, incarnation: Incarnation, hardState: HardState, last: LogID, snapshot: LogID?,
@@ -57,6 +59,7 @@ package struct Survivor: Hashable, Sendable {
             last: recovery.log.last, snapshot: recovery.snapshots.first?.last, configuration: configuration,
             configurationID: recovery.membership.currentID, configurationBefore: recovery.membership.before)
         generation = recovery.membership.clusterGenerationID
+        isContradicted = recovery.log.contradictedCommit(in: met) != nil
         for id in knownMembers.map(\.id) where id != node {
             if let incarnation = met(id) { self.met[id] = incarnation }
         }

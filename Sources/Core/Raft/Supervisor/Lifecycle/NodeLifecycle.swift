@@ -174,10 +174,7 @@ actor NodeLifecycle {
             snapshots: SnapshotState(
                 builder: incarnation, isEnabled: stores.snapshots != nil && parts.applier.makesSnapshots,
                 newest: recovery.newest, now: loops.loop.now))
-        // A recovery leaves the record behind, because its log begins far beyond.
-        if let index = parts.handle.keptContradiction, (node.log.purged.index...node.log.last.index).contains(index) {
-            node.contradictedCommit = index
-        }
+        node.contradictedCommit = parts.handle.keptContradiction(of: recovery.log)
         if node.membership.current != nil { node.survey.begin(in: node.currentTerm, now: node.now) }
         node.hasBeenWitness = parts.handle.hasBeenWitness(incarnation)
         node.zoneSetting = ZoneSetting(settings, remembered: parts.handle.rememberedZone)

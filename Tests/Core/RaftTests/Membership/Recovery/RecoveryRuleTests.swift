@@ -61,6 +61,21 @@ struct RecoveryRuleTests {
         #expect(refusal(try rule([member(2), member(2)])).isEmpty)
     }
 
+    @Test("A running member that a leader has contradicted completes no majority")
+    func contradicted() throws {
+        var status = NodeStatus(notStarted: 2, cluster: "test")
+        status.role = .follower
+        status.incarnation = RecoveryPlanTests.lifetime(2)
+        let hello = Hello(
+            cluster: "test", node: 2, incarnation: status.incarnation, bootstrap: 7, configuration: LogID(9, 3))
+        func refusalBesideIt() throws -> String {
+            refusal(try rule([OldMember(status, hello, hearsLeader: false, isOutvoted: false)], voters: [1, 2, 3]))
+        }
+        #expect(try refusalBesideIt().contains("the quorum is not lost"))
+        status.stopReason = RaftError(.stopped, "a leader lacks committed entries")
+        #expect(try refusalBesideIt().isEmpty)
+    }
+
     @Test("A member that cannot be asked needs an accepted loss, or its directory")
     func unknown() throws {
         let unknown = OldMember(2, end: OldMember.rejoining)

@@ -44,6 +44,26 @@ struct SurvivorTests {
         #expect(further.isFurther(than: unread) && !unread.isFurther(than: further))
     }
 
+    @Test("The directory of a contradicted member completes no majority, unless the record is of an earlier log")
+    func contradicted() throws {
+        func survivor(_ node: NodeID, contradictedAt index: UInt64?) throws -> Survivor {
+            let log = RecoveredLog(
+                hardState: HardState(currentTerm: 5), purged: .zero, termStarts: [LogID(1, 3)], last: LogID(9, 3),
+                configurations: [(LogID(1, 3), Self.members.encoded)], incarnation: Incarnation(rawValue: 8))
+            let record = index.map { Incarnation(rawValue: $0) }
+            return try Survivor(
+                cluster: "test", node: node, recovered: log, snapshots: [],
+                met: { $0 == .contradictionKey ? record : nil }, isReadable: { _ in true })
+        }
+        let (sound, stopped) = (try survivor(1, contradictedAt: nil), try survivor(2, contradictedAt: 7))
+        #expect(throws: Never.self) { try RecoveryPlanTests.plan(sound, [stopped]) }
+        #expect(throws: Never.self) { try RecoveryPlanTests.plan(stopped, [sound]) }
+        let error = #expect(throws: RaftError.self) {
+            try RecoveryPlanTests.plan(sound, [survivor(2, contradictedAt: 10)])
+        }
+        #expect(error?.message.contains("the quorum is not lost") == true)
+    }
+
     @Test("A directory that never belonged to a cluster is refused")
     func stranger() {
         let error = #expect(throws: RaftError.self) { try Self.survivor([], last: .zero) }
