@@ -154,6 +154,25 @@ struct HostBackupTests {
         }
     }
 
+    @Test("Restored hosts that wait for a third one call only that one unreachable")
+    func waitingHosts() async throws {
+        let name = try await host(1, backup: plain) { first in
+            try await host(2) { _ in
+                try await first.create("one", on: [1], timeout: patience)
+                return try await nextBackup()
+            }
+        }
+        try restore("\(near)/\(name)", in: "new", on: [1, 2, 3])
+        try await host(1, in: "new", of: [1, 2, 3]) { first in
+            try await host(2, in: "new", of: [1, 2, 3]) { _ in
+                try await eventually("host 2 is met", limit: patience) {
+                    let status = first.status
+                    return status.problem?.contains("waits for the hosts [3]") == true && status.unreachableHosts == [3]
+                }
+            }
+        }
+    }
+
     @Test("Restored hosts ignore an old host, or stop it if they supersede it, and take an empty one in")
     func oldHosts() async throws {
         let name = try await host(1, backup: plain) { first in

@@ -205,7 +205,10 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         status.isRetired = connections.beat.isRetired
         status.misplaced = planner.misplacedGroups(among: found.leading)
         status.electionTimeout = connections.timing.electionTimeout.lowerBound
-        status.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable }.map(\.id)
+        // Restored hosts that wait have no working link yet, but they answer each other.
+        let answering = context.firstMeeting?.present ?? [:]
+        status.unreachableHosts = connections.sortedPeers.filter { !$0.isReachable && answering[$0.id] == nil }.map(
+            \.id)
         status.knownHosts = [id] + connections.sortedPeers.map(\.id)
         status.reachedHosts = connections.sortedPeers.filter(\.isReachable).map(\.id)
         status.cutOffHosts = links.current.broken.peers(of: id)
