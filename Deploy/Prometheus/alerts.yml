@@ -106,7 +106,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "Look at the last lines of its log. If its disk is lost, remove the member and add it again with an empty directory; never bootstrap it again."
+          description: "Look at the last lines of its log. If its disk is lost, remove the member and add it again with an empty directory."
 
       - alert: RaftNextFailureStopsWrites
         expr: max by (job) (raft_failure_tolerance) < 1 and max by (job) (raft_peers) > 1

@@ -6,7 +6,9 @@ struct ActorList<Program: ActorProgram>: AsyncParsableCommand {
             commandName: "list", abstract: "List the kinds of actors, or the ids of one kind.",
             discussion: """
                 The ids are in the order of their bytes, one in each line. Each byte of an invisible character is written \
-                as \\xNN; `-o json` has the exact ids. Needs the context's admin certificate, and is audited.
+                as \\xNN; `-o json` has the exact ids. Groups share no revision, so an actor that is created or removed \
+                meanwhile may be listed or not; every other one is listed once. Needs the context's admin certificate, \
+                and is audited.
 
                 \(Failure.exitCodeHelp)
                 """)
