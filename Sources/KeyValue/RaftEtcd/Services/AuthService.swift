@@ -13,7 +13,8 @@ struct AuthService {
             MessageShape(etcd__auth_user_request__init), MessageShape(etcd__nothing__init),
             .unary { [backend] call in
                 call.answering { () throws(RPCStatus) in
-                    let (name, principal) = (try AuthRequest.names(call.request).first, call.caller.principal)
+                    let name = try AuthRequest.names(call.request).first
+                    let principal = call.caller.principal
                     guard name != principal.name else { throw EtcdError.authenticationOff }
                     backend.accessRules(for: call.caller) { result in
                         call.answering { () throws(RPCStatus) in

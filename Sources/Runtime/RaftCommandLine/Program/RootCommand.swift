@@ -34,11 +34,7 @@ extension RootCommand {
             try ProcessArguments.checkNotLost(arguments)
             try ByteText.checkEncoding(of: arguments)
             var command = try parseAsRoot(arguments)
-            if var asynchronous = command as? any AsyncParsableCommand {
-                try await asynchronous.run()
-            } else {
-                try command.run()
-            }
+            try await runCommand(&command)
         } catch {
             if let failure = Failure(known: error) {
                 Console.error(failure.message, prefix: "\(programName): ")
@@ -49,6 +45,15 @@ extension RootCommand {
             Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
         }
         Console.leave(0)
+    }
+}
+
+/// Runs a parsed command, whether it is asynchronous or not.
+@concurrent package func runCommand(_ command: inout any ParsableCommand) async throws {
+    if var asynchronous = command as? any AsyncParsableCommand {
+        try await asynchronous.run()
+    } else {
+        try command.run()
     }
 }
 

@@ -508,7 +508,8 @@ final class HostConnections: @unchecked Sendable {
         }
         let reason = beat.generation.refusal(of: generation.id, on: connection.host)
         if !connection.isDialled { connection.send(.beat(beat)) }
-        (connection.isIgnored, connection.isSilent) = (true, true)
+        connection.isIgnored = true
+        connection.isSilent = true
         if connection.isDialled { peers[connection.host]?.failure = reason }
         // Later, because an empty host joins this generation and closes the connection.
         let pause = timing.electionTimeout.upperBound

@@ -37,11 +37,7 @@ package struct DataHandover {
         let handover = (command as? any OpensData).flatMap { DataHandover($0.directories) }
         var hasSucceeded = false
         defer { for note in handover?.finish(hasSucceeded: hasSucceeded) ?? [] { Console.error(note) } }
-        if var asynchronous = command as? any AsyncParsableCommand {
-            try await asynchronous.run()
-        } else {
-            try command.run()
-        }
+        try await runCommand(&command)
         hasSucceeded = true
     }
 

@@ -52,12 +52,11 @@ struct RangeCommand: AsyncParsableCommand, TakesBytes {
         let page = try await options.withClient(.client) { client, _ in
             try await client.allPages(of: query, read.consistency)
         }
-        let (entries, hasMore) = (page.entries, page.hasMore)
         switch options.output {
-        case .table: try Console.out(Self.table(entries, keysOnly: keysOnly).text(color: Console.usesColor))
-        case .json: try Console.out(Self.json(entries, hasMore).text + "\n")
+        case .table: try Console.out(Self.table(page.entries, keysOnly: keysOnly).text(color: Console.usesColor))
+        case .json: try Console.out(Self.json(page.entries, page.hasMore).text + "\n")
         }
-        if hasMore, options.output == .table { Console.error("there are more keys; raise --limit") }
+        if page.hasMore, options.output == .table { Console.error("there are more keys; raise --limit") }
     }
 
     private func printCount() async throws {
