@@ -70,7 +70,9 @@ struct StartSurvey: Sendable {
         let timeout = state.timing.electionTimeout.lowerBound
         let silent = silentMembers(state)
         let isOverdue = state.now - startedAt >= timeout
-        guard isOverdue ? state.needsAllVoters && !unmetVoters(state).isEmpty : !silent.isEmpty else {
+        // Also after a vote: the next term clears it, and this node then needs all voters again.
+        let awaitsVoters = state.hasOnlyFirstConfiguration && !unmetVoters(state).isEmpty
+        guard isOverdue ? awaitsVoters : !silent.isEmpty else {
             nextQuestion = nil
             return
         }
@@ -134,15 +136,16 @@ struct StartSurvey: Sendable {
 }
 
 extension NodeState {
-    /// Whether the log has only the configuration of a bootstrap or a restore, and no election is known to have begun. A vote
-    /// proves that all voters have granted a pre-vote, and so have met each other.
+    /// Whether no election is known to have begun since a bootstrap or a restore. A vote proves that all voters have granted a
+    /// pre-vote, and so have met each other.
+    var needsAllVoters: Bool { hardState.votedFor == nil && hasOnlyFirstConfiguration }
+
+    /// Whether the log has only the configuration of a bootstrap or a restore.
     ///
     /// The first configuration of a group on hosts binds its members, because the hosts have agreed on it.
-    var needsAllVoters: Bool {
+    fileprivate var hasOnlyFirstConfiguration: Bool {
         let last = log.last
-        guard last == membership.currentID, hardState.votedFor == nil, let configuration = membership.current else {
-            return false
-        }
+        guard last == membership.currentID, let configuration = membership.current else { return false }
         let isBeginning = last == LogID(term: 0, index: 1) || (last == log.purged && IndexGap.isBefore(last.index))
         return isBeginning && configuration.members.allSatisfy { $0.incarnation == nil }
     }

@@ -88,4 +88,18 @@ struct StartSurveyTests {
         answer(desk, from: 3, term: 0)
         #expect(grants(desk, term: 1, last: LogID(1, 0)))
     }
+
+    @Test("An initial member that has voted goes on asking the missing one, because the next term needs all again")
+    func asksAfterVote() {
+        let desk = Desk(LearnerRules(), term: 0, voters: nil)
+        desk.step([.admin(.initialize(Desk<LearnerRules>.configuration([1, 2, 3]), Caller().completion))])
+        var effects = Effects()
+        _ = desk.state.persist(HardState(currentTerm: 1, votedFor: 2), &effects)
+        desk.now += .seconds(3600)
+        answer(desk, from: 2, term: 1)
+        #expect(desk.state.survey.nextQuestion != nil)
+        #expect(!grants(desk, .vote, term: 2, last: LogID(1, 0)))
+        answer(desk, from: 3, term: 1)
+        #expect(grants(desk, .vote, term: 2, last: LogID(1, 0)))
+    }
 }
