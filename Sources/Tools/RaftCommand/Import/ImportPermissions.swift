@@ -18,8 +18,15 @@ struct ImportPermissions: Hashable, Sendable {
         guard inEtcd == true, !inCluster else { return }
         throw Failure(
             .refused,
-            "etcd checks permissions and this cluster does not, so every client could use every copied key. Run `raft auth grant NAME \"\" write` for the name in your context's client certificate, then `raft auth enable`, and import again"
+            "etcd checks permissions and this cluster does not, so every client could use every copied key. Run `raft auth grant NAME \"\" write` for the name in your context's client certificate, and grant the other clients of this cluster their keys, or they are shut out. Then run `raft auth enable`, import again, and run `raft auth revoke NAME \"\"`"
         )
+    }
+
+    /// What is left to do after an import with the certificate of this name; nil if nothing is.
+    func lastStep(for user: String) -> String? {
+        guard inEtcd == true else { return nil }
+        return
+            "user \(user) can use every copied key, whatever etcd has allowed it; if you have granted that for the import, run `raft auth revoke \(user) \"\"`"
     }
 
     var json: JSON { .object([.init("etcd", inEtcd.map { .bool($0) } ?? .null), .init("cluster", .bool(inCluster))]) }

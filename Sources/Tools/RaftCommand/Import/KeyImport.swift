@@ -146,6 +146,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             let job = EtcdImport(
                 from: source, to: ClusterTarget(client: client), settings, clock: client.clock
             ) { Console.error($0) }
+            let user = try context.tls(.client).context.principal.name
             let before = try await job.connected { try await job.permissions($0) }
             Console.error(before.text(copiesUsers: users))
             if users { try await importUsers(job, writes: false) }
@@ -162,6 +163,7 @@ struct KeyImport: AsyncParsableCommand, TakesBytes {
             let summary = try await Self.stoppable(job)
             Console.error(summary.text, prefix: "")
             if users { try await importUsers(job, writes: true) }
+            if let step = before.lastStep(for: user) { Console.error(step) }
         }
     }
 

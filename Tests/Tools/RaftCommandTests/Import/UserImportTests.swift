@@ -75,4 +75,13 @@ struct UserImportTests {
         #expect(isRefused == (inEtcd == true && !inCluster))
         #expect(permissions.text(copiesUsers: false).contains("--users") == (inEtcd == true))
     }
+
+    @Test("The refusal and the end of an import both say to take the importer's grant back")
+    func lastStep() {
+        let refusal = #expect(throws: Failure.self) { try ImportPermissions(inEtcd: true, inCluster: false).check() }
+        #expect(refusal?.message.contains(#"raft auth revoke NAME """#) == true)
+        let step = ImportPermissions(inEtcd: true, inCluster: true).lastStep(for: "app")
+        #expect(step?.contains(#"raft auth revoke app """#) == true)
+        #expect(ImportPermissions(inEtcd: false, inCluster: true).lastStep(for: "app") == nil)
+    }
 }
