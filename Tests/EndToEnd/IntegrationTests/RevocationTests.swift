@@ -134,6 +134,9 @@ struct RevocationTests {
         let serial = try CertificateInfo.inspect(cluster.file("thief.crt")).serial
         let wrong = try await cluster.run("cert", "revoke", "--serial", serial, "--context", ".", "--timeout", "60s")
         #expect(wrong.code == 1 && wrong.errors.contains("staff stays valid"), "\(wrong.errors)")
+        let named = try await cluster.run(
+            "cert", "revoke", "--serial", serial, "--context", ".", "--ca", "ca.pem", "--timeout", "60s")
+        #expect(named.code == 1 && named.errors.contains("staff stays valid"), "\(named.errors)")
         try await cluster.require(
             "cert", "revoke", "--serial", serial, "--context", ".", "--ca", "staff.crt", "--ca-key", "staff.key")
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
@@ -175,8 +178,14 @@ struct RevocationTests {
         #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
         try await cluster.require("cert", "revoke", "thief.crt")
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
-        let foreign = try await cluster.run("cert", "revoke", "client-bob.pem", "--timeout", "60s")
-        #expect(foreign.code == 4 && foreign.errors.contains("send it to cluster staging"), "\(foreign.errors)")
+        let serial = try CertificateInfo.inspect(cluster.file("client-bob.pem")).serial
+        for bob in ["client-bob.pem", "--serial=\(serial)"] {
+            let foreign = try await cluster.run("cert", "revoke", bob, "--timeout", "60s")
+            #expect(foreign.code == 4 && foreign.errors.contains("send it to cluster staging"), "\(foreign.errors)")
+        }
+        try await cluster.shell("cat thief.crt client-bob.pem >two.crt")
+        let two = try await cluster.run("cert", "revoke", "two.crt")
+        #expect(two.code == 1 && two.errors.contains("has a second certificate"), "\(two.errors)")
     }
 
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")

@@ -40,8 +40,11 @@ package struct CertificateInfo: Sendable {
     /// Reads the first certificate of a PEM file.
     ///
     /// - Throws: `RaftError.Code.transport` when the file cannot be read or holds none.
-    package static func inspect(_ file: String) throws(RaftError) -> CertificateInfo {
+    package static func inspect(_ file: String) throws(RaftError) -> CertificateInfo { try inspectAll(file)[0] }
+
+    /// Reads all certificates of a PEM file; at least one.
+    package static func inspectAll(_ file: String) throws(RaftError) -> [CertificateInfo] {
         let bytes = try SecureFile.read(file, .certificate)
-        return CertificateInfo(try X509Certificate.all(in: bytes, path: file, .certificate)[0])
+        return try X509Certificate.all(in: bytes, path: file, .certificate).map(CertificateInfo.init)
     }
 }

@@ -113,7 +113,7 @@ extension CertRevoke {
         if let valid = answers.compactMap({ try? $0.result.get().stillAdmitted }).first {
             throw Failure(
                 .refused,
-                "\(MemberText.escaped(valid)) stays valid. Which authority is meant? For that one, \(Self.otherAuthorityAdvice). For this one, add --ca ca.pem"
+                "\(MemberText.escaped(valid)) stays valid; \(Self.otherAuthorityAdvice). If you have meant another certificate with that serial, of this authority, that one is revoked"
             )
         }
         let errors = answers.compactMap(\.result.failure)

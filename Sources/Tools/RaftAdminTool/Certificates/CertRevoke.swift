@@ -84,7 +84,8 @@ struct CertRevoke: AsyncParsableCommand {
         let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca ?? "ca.pem", key: caKey) }
         warnOfIncompleteRecord(in: folder)
         let chosen = try BundleCommand.local { try choose(in: folder) }
-        let uncertain = uncertainSerials(in: folder)
+        let recorded = serial.isEmpty ? [] : folder.issued().filter { serial.contains($0.info.serial) }
+        let uncertain = serial.filter { !recorded.map(\.info.serial).contains($0) }
         // Nodes with --crl need such a list before they start, or before they trust the authority.
         if context == nil, chosen.isEmpty, serial.isEmpty, try hasNoList(folder.authority) {
             return try writeList(revoking: [], in: folder)
@@ -99,8 +100,9 @@ struct CertRevoke: AsyncParsableCommand {
         // A member that is silent mends itself, but this does not.
         try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
         if let unconfirmed { throw unconfirmed }
-        try checkHolders(chosen, areOf: options.loadContext().cluster)
-        guard !uncertain.isEmpty else { return }
+        try checkHolders(chosen + recorded, areOf: options.loadContext().cluster)
+        // With --ca, the operator has said which authority is meant, and no member knows better.
+        guard !uncertain.isEmpty, ca == nil else { return }
         throw Failure(
             .unknown,
             "\(folder.path) has no certificate with the serial \(uncertain.joined(separator: ", ")). If its issuer in the audit log is that of this list, it is revoked, and --ca ca.pem says so. Otherwise it stays valid; \(Self.otherAuthorityAdvice)"
@@ -126,13 +128,6 @@ struct CertRevoke: AsyncParsableCommand {
 
     static let otherAuthorityAdvice =
         "repeat the command with the --ca and --ca-key of that authority, or remove it from every CA file"
-
-    /// The serials of which neither the operator nor the folder names the authority.
-    private func uncertainSerials(in folder: AuthorityFolder) -> [String] {
-        guard ca == nil, !serial.isEmpty else { return [] }
-        let known = Set(folder.issued().map(\.info.serial))
-        return serial.filter { !known.contains($0) }
-    }
 
     private func writeList(revoking chosen: [AuthorityFolder.Issued], in folder: AuthorityFolder) throws {
         let list = try BundleCommand.local {
@@ -187,7 +182,7 @@ struct CertRevoke: AsyncParsableCommand {
             }
         }
         for path in certificates {
-            let info = try CertificateInfo.inspect(path)
+            let info = try onlyCertificate(in: path)
             let isReplaced = all.contains { $0.isReplaced && $0.info.serial == info.serial }
             let given = AuthorityFolder.Issued(path: path, info: info, isReplaced: isReplaced)
             let before = all.filter {
@@ -207,6 +202,18 @@ struct CertRevoke: AsyncParsableCommand {
             try add(found, of: holder)
         }
         return chosen
+    }
+
+    /// Returns the first certificate of a file. Only the authorities of its chain may follow, because they are not revoked.
+    private func onlyCertificate(in path: String) throws -> CertificateInfo {
+        let all = try CertificateInfo.inspectAll(path)
+        guard let other = all.dropFirst().first(where: { !$0.isCA && $0.fingerprint != all[0].fingerprint }) else {
+            return all[0]
+        }
+        throw Failure(
+            .refused,
+            "\(path) has a second certificate, of \(other.uris.first ?? other.subject), and nothing was changed; give one file for each, or use --serial"
+        )
     }
 
     /// Scripts of earlier releases revoke names in such folders, so doubt alone must not fail the command.
