@@ -445,6 +445,22 @@ struct BundleTests {
         try await revoke("--name", "client/app")
     }
 
+    @Test("Bundles get certificates of a new authority only when the members would not shut out the old one")
+    func newAuthority() throws {
+        let (old, before) = (try text("prod/ca.pem"), try text("prod/a.bundle"))
+        for name in ["ca.pem", "ca-key.pem"] { try FileManager.default.removeItem(atPath: folder.file(name)) }
+        try CertificateAuthority(name: "two").write(certificate: folder.file("ca.pem"), key: folder.file("ca-key.pem"))
+        try write("prod/ca.pem", try text("prod/ca.pem") + old)
+        try write("prod/identities.txt", "# no scopes\n")
+        for days in [1, nil] {
+            #expect(refusal { _ = try folder.update(settings: [], renewingFor: days) }.contains("both authorities"))
+        }
+        #expect(try text("prod/a.bundle") == before)
+        try write("prod/identities.txt", "authority-file=ca.pem issues=peer,admin,client,metrics\n")
+        _ = try folder.update(settings: [], renewingFor: nil)
+        #expect(try bundle("a").files["node.pem"] == text("prod/peer-1.pem"))
+    }
+
     @Test("Members with their own authority get a second pair, their revocations, and the files of the rules")
     func membersAuthority() async throws {
         let shop = BundleFolder(path: directory.file("shop"))

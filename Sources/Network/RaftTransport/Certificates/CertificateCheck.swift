@@ -93,7 +93,7 @@ package struct CertificateCheck: Sendable {
             // The node's own certificate is unknown here.
             let stranger = Identities(files, contents, member: [])
             if (try? stranger.identify(leaf) { trust.issuers(of: leaf, chain: above) }) == nil {
-                note("needs a node with a certificate of the same authority, which has rules but no scope", nil)
+                note("needs a node with a certificate of the same authority, which has no scope", nil)
             }
             if let rule = found.rule, let identities { note("is \(principal) by \(rule) of \(identities)", nil) }
         } catch {

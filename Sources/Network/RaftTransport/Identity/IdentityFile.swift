@@ -16,7 +16,7 @@ package import Raft
 /// ```
 ///
 /// On a member, a CA that a rule names has `issues=rules`, unless it has a scope or is in the chain of the member's own
-/// certificate.
+/// certificate. Without a scope, no CA outside the member's own root issues `raft://` URIs.
 ///
 /// The file is reloaded with the certificates. Whoever dials a node needs the rules for the node's certificate.
 ///

@@ -9,6 +9,8 @@ struct KnownAuthorities: Sendable {
     private(set) var scopes: [String: [AuthorityScope]] = [:]
     /// The authorities that may issue only the identities of their rules, with the first of those, by key.
     private(set) var limited: [String: IdentityRule] = [:]
+    /// The keys in the chain of a member's own certificate. Nil for a client, and if the CA file has only one authority.
+    private(set) var ownChain: Set<String>?
 
     /// - Parameter member: the chain above a member's own certificate. Nil for a client, whose own authority need not be
     ///   that of the cluster.
@@ -19,6 +21,7 @@ struct KnownAuthorities: Sendable {
             for key in keys(scope.authorities) { scopes[key, default: []].append(scope) }
         }
         guard let member else { return }
+        if trusted.count > 1 { ownChain = Set(member.map(\.key)) }
         for rule in contents.rules.rules.reversed() {
             for key in keys(rule.authorities) where scopes[key] == nil && !member.contains(where: { $0.key == key }) {
                 limited[key] = rule
@@ -27,7 +30,7 @@ struct KnownAuthorities: Sendable {
     }
 
     /// Whether there is anything that some authority may not issue.
-    var areRestricted: Bool { !scopes.isEmpty || !limited.isEmpty }
+    var areRestricted: Bool { !scopes.isEmpty || !limited.isEmpty || ownChain != nil }
 
     func find(_ name: AuthorityName) -> [Authority] {
         switch name {
@@ -86,8 +89,14 @@ struct KnownAuthorities: Sendable {
                     "is \(principal), but \(authority) has no scope, so it may issue only what rules such as \(first) of \(path) name it for; use another authority, or give every authority a line with issues="
             }
         }
-        guard !scopes.isEmpty else { return nil }
+        let authority = "its authority\(chain.first.map { " \($0)" } ?? "")"
+        guard scopes.isEmpty else {
+            return
+                "is \(principal), but \(authority) has no scope in \(path); use another authority, or add a line with issues="
+        }
+        // Otherwise an authority would gain every role when its only rule is removed or misspelt.
+        guard rule == nil, let ownChain, !chain.contains(where: { ownChain.contains($0.key) }) else { return nil }
         return
-            "is \(principal), but its authority\(chain.first.map { " \($0)" } ?? "") has no scope in \(path); use another authority, or add a line with issues="
+            "is \(principal), but \(authority) is not that of this member, and has no scope in \(path); use another authority, or give every authority a line with issues="
     }
 }

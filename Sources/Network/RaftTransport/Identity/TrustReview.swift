@@ -34,6 +34,10 @@ struct TrustReview {
         // The roots of a trust domain succeed each other, and count as one.
         let owners = Set(open.map { $0.trustDomain ?? $0.key }).union(unseen)
         guard owners.count > 1 else { return nil }
+        if let path = files.identities?.path, authorities.ownChain != nil {
+            return
+                "several authorities have no scope (\(Self.list(open))), so a member admits raft:// identities of any role from all under its own root, and from no other; add lines such as `authority-file=FILE issues=client` to \(path)"
+        }
         return
             "several authorities have no scope (\(Self.list(open))), so every authority in or under \(files.ca) can issue members and administrators; add lines such as `authority-file=FILE issues=client` to \(files.identities?.path ?? "an identities file")"
     }

@@ -86,6 +86,12 @@ public final class TLSContext: Sendable {
     /// The contents of the certificate, for status and logs.
     package var certificate: CertificateInfo { current.certificate }
 
+    /// Returns why a member with this earlier certificate, in PEM, would not load the present one; nil if it would.
+    package func objection(toReplacing earlier: String) -> String? {
+        let chain = try? X509Certificate.all(in: Array(earlier.utf8), path: "", .certificate)
+        return current.objection(toReplacing: chain ?? [], files)
+    }
+
     /// The reason if a list has revoked this side's own certificate.
     var listedOwnRevocation: String? {
         let material = current

@@ -68,6 +68,24 @@ final class TLSMaterial: @unchecked Sendable {
         }
     }
 
+    /// Returns why a member must not go from an earlier certificate to this one; nil if it may.
+    ///
+    /// Without scopes, what an authority may issue depends on the member's own certificate. So members with the earlier and
+    /// with the new one could refuse each other.
+    ///
+    /// - Parameter earlier: that certificate, followed by its intermediates.
+    func objection(toReplacing earlier: [X509Certificate], _ files: TLSFiles) -> String? {
+        guard principal.role == .peer, let path = files.identities?.path, let leaf = earlier.first else { return nil }
+        let (refusal, issuers) = trustWhileOpen.verify(
+            leaf, chain: Array(earlier.dropFirst()), as: nil, ignoresTime: false)
+        func admits(_ identities: Identities) -> Bool { (try? identities.identify(leaf) { issuers }) != nil }
+        guard refusal == nil, !admits(identities), admits(Identities(files, contents, member: issuers)) else {
+            return nil
+        }
+        return
+            "with certificate \(files.certificate) of \(certificate.issuer), this member would refuse the members and clients of \(leaf.issuer); first give both authorities a line with issues= in \(path)"
+    }
+
     // Options that OpenSSL defines with a macro that Swift cannot import (SSL_OP_BIT).
     private static let sessionCacheOff = 0
     private static let optionNoTicket: UInt64 = 1 << 14

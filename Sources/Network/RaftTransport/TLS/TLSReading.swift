@@ -98,7 +98,7 @@ struct TLSReading {
         defer { lacksRules = problems.count > problemCount }
         read(file.path) { new throws(RaftError) in
             let text = SavedText.repairedText(try SecureFile.read(file.path, .identities))
-            // A failed copy leaves an empty file, which would let every authority issue every role.
+            // A failed copy leaves an empty file, which would lift every scope.
             guard !text.isEmpty || !old.rules.namesAuthorities else {
                 throw RaftError(
                     .transport, "identities file \(file.path) is empty; to remove all its lines, leave a comment in it")

@@ -25,7 +25,12 @@ struct TLSReload {
                 guard problems.isEmpty || !changes.isEmpty,
                     checked.problems.isEmpty || Set(checked.problems.map(\.cause)).isSubset(of: present)
                 else { continue }
-                material = try TLSMaterial(files, checked)
+                let candidate = try TLSMaterial(files, checked)
+                if let objection = candidate.objection(toReplacing: old.chain, files) {
+                    if !problems.contains(objection) { problems.append(objection) }
+                    continue
+                }
+                material = candidate
                 refused = kept
                 break
             } catch {

@@ -117,7 +117,9 @@ extension BundleFolder {
     }
 
     /// Refuses a pair with which its holder could not connect.
-    func check(_ pair: Pair, cluster: String) throws {
+    ///
+    /// - Parameter earlier: the certificate that its holder has got before.
+    func check(_ pair: Pair, cluster: String, replacing earlier: String? = nil) throws {
         var files = TLSFiles(certificate: pair.certificate, key: pair.key, ca: pair.ca)
         // Files with an absolute path are on the machines.
         if access(file(BundleFile.identities), F_OK) == 0,
@@ -126,9 +128,13 @@ extension BundleFolder {
             files.identities = IdentityFile(file(BundleFile.identities), cluster: cluster)
         }
         let (info, known) = (try CertificateInfo.inspect(pair.certificate), Array(try lists().utf8))
-        guard info.notAfter > TLSContext.now, try TLSContext(files, keptLists: known).status.ownRevocation == nil else {
+        let tls = info.notAfter > TLSContext.now ? try TLSContext(files, keptLists: known) : nil
+        guard let tls, tls.status.ownRevocation == nil else {
             throw Failure(
                 .refused, "\(pair.certificate) has expired or is revoked; run `raft cert rotate` on it, or add --renew")
+        }
+        if let objection = earlier.flatMap(tls.objection(toReplacing:)) {
+            throw Failure(.refused, "\(objection), and update again; no bundle was changed")
         }
     }
 

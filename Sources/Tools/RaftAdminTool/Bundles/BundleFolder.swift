@@ -85,7 +85,6 @@ struct BundleFolder {
             try plan.set(settings)
             noteMoves(&plan, &context)
             let own = try plan.machines.map { try pairs(of: $0, plan) }
-            let needed = own.joined() + ["admin-ops", "client-app"].map { pair($0) }
             if let days {
                 for (machine, pairs) in zip(plan.machines, own) {
                     for pair in pairs { try renew(pair, of: machine, days: days, warn: warn) }
@@ -103,7 +102,13 @@ struct BundleFolder {
                     try pair.write(pair.issue(for: machine, of: plan, days: days ?? 365))
                 }
             }
-            for pair in needed { try check(pair, cluster: plan.cluster) }
+            for (machine, pairs) in zip(plan.machines, own) {
+                let earlier: BundleFile? = try? read(machine.name + ".bundle")
+                for (pair, name) in zip(pairs, ["node.pem", "member.pem"]) {
+                    try check(pair, cluster: plan.cluster, replacing: earlier?.files[name])
+                }
+            }
+            for name in ["admin-ops", "client-app"] { try check(pair(name), cluster: plan.cluster) }
             return try zip(plan.machines, own).map { machine, pairs in
                 let earlier: BundleFile? = try? read(machine.name + ".bundle")
                 let bundle = try bundle(

@@ -72,6 +72,22 @@ struct AuthorityScopeTests {
         #expect(tls.status.warnings == [])
     }
 
+    @Test(
+        "An authority gains nothing when its only rule is removed or misspelt, or the file is empty",
+        arguments: ["# no rules", "cn=shop authority=otehr role=client name=shop", ""])
+    func lostRule(rules: String) async throws {
+        let other = try Forge.root("other")
+        try lab.write("ca.pem", lab.root, other)
+        let tls = try start(rules)
+        try await lab.expect(tls, lab.leaf("admin/a", by: lab.team), is: "admin/a")
+        for issuer in [other, try Forge.intermediate("below", by: other)] {
+            for identity in ["admin/a", "peer/2", "client/shop"] {
+                try await lab.expect(tls, lab.leaf(identity, by: issuer), refused: "is not that of this member")
+            }
+        }
+        #expect(tls.status.warnings.joined().contains("and from no other"))
+    }
+
     @Test("An intermediate that a rule names inherits nothing from its root, but can have a scope")
     func namedIntermediate() async throws {
         let rule = "cn=shop authority-file=team.pem role=client name=shop"

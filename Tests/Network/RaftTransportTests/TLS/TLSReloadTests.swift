@@ -75,6 +75,24 @@ struct TLSReloadTests {
         #expect(new.trust.refusal(of: connection.leaf, chain: connection.chain, as: .client)?.rule == .revocation)
     }
 
+    @Test(
+        "A member loads a certificate of a new authority only when that does not shut out the old one",
+        arguments: ["# no rules", "cn=a authority=root role=client name=a"])
+    func newAuthority(rules: String) async throws {
+        let next = try Forge.root("next")
+        try lab.write("ca.pem", lab.root, next)
+        try lab.write("rules", rules)
+        let tls = try lab.start()
+        let before = tls.certificate.fingerprint
+        try lab.install(lab.leaf("peer/1", by: next))
+        let error = try #require(throws: RaftError.self) { try tls.reload() }
+        #expect(error.message.contains("give both authorities a line") && tls.certificate.fingerprint == before)
+        try lab.write("rules", rules + "\nauthority-file=ca.pem issues=peer,rules")
+        _ = try tls.reload()
+        #expect(tls.certificate.fingerprint != before)
+        try await lab.expect(tls, lab.leaf("peer/2", by: lab.platform), is: "peer/2")
+    }
+
     @Test("Authority files are watched, also one that does not exist yet")
     func watched() async throws {
         let tls = try lab.start()
