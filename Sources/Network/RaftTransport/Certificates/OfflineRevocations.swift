@@ -27,8 +27,11 @@ package struct OfflineRevocations {
     }
 
     /// Says why a node would refuse a file for the lists in it; nil if it would not.
-    package static func damage(inPEM bytes: [UInt8]) -> String? {
-        RevocationList.damage(in: bytes, besides: RevocationList.embedded(in: bytes))
+    ///
+    /// - Parameter authorities: PEM texts with those that may have signed the lists.
+    package static func damage(inPEM bytes: [UInt8], authorities: [String]) -> String? {
+        RevocationList.damage(
+            in: bytes, besides: RevocationList.embedded(in: bytes), authorities: authorities.flatMap(certificates))
     }
 
     /// Reads a file of lists, PEM or DER.

@@ -35,6 +35,27 @@ package struct PEMText {
         return max(count("BEGIN"), count("END"))
     }
 
+    /// Whether something is encoded where OpenSSL does not look for it: in PKCS #7, or without intact boundaries.
+    var hasHiddenPart: Bool {
+        var isInBlock = false
+        for line in lines {
+            if Self.containers.contains(where: { line.starts(with: $0) }) { return true }
+            if line.starts(with: Self.openings[0]) {
+                isInBlock = true
+            } else if line.starts(with: Self.openings[1]) {
+                isInBlock = false
+            } else if !isInBlock, Self.beginsEncodedData(line) {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// In base64, every certificate and every revocation list begins with these two letters.
+    private static func beginsEncodedData(_ line: ArraySlice<UInt8>) -> Bool {
+        line.count >= 60 && line.starts(with: "MI".utf8) && !line.contains(UInt8(ascii: " "))
+    }
+
     private mutating func add(_ line: ArraySlice<UInt8>) {
         let line = Self.trimmed(line)
         guard !line.isEmpty else { return }
@@ -45,6 +66,7 @@ package struct PEMText {
 
     private static let dashes = Array("-----".utf8)
     private static let openings = ["-----BEGIN ", "-----END "].map { Array($0.utf8) }
+    private static let containers = ["-----BEGIN PKCS7", "-----BEGIN CMS"].map { Array($0.utf8) }
 
     private static func firstBoundary(in line: ArraySlice<UInt8>) -> Range<Int>? {
         // Base64 has no dash.

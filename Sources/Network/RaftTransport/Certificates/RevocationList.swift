@@ -42,15 +42,37 @@ final class RevocationList: @unchecked Sendable {
 
     /// Says why a PEM file may hold more lists than were read from it; nil if it does not. OpenSSL skips what it does not
     /// recognize.
-    static func damage(in bytes: [UInt8], besides read: [RevocationList]) -> String? {
+    ///
+    /// - Parameter authorities: those that may have signed the lists.
+    static func damage(in bytes: [UInt8], besides read: [RevocationList], authorities: [X509Certificate] = [])
+        -> String?
+    {
         let pem = PEMText(bytes)
         if pem.hasBinaryPart {
             return
                 "has binary data, or text in two encodings; save all of it as UTF-8, and convert a revocation list with `openssl crl -inform DER`"
         }
-        guard pem.listCount > read.count else { return nil }
-        return
-            "has \(pem.listCount) revocation lists, of which \(pem.listCount - read.count) cannot be read; replace them with whole copies"
+        if pem.listCount > read.count {
+            return
+                "has \(pem.listCount) revocation lists, of which \(pem.listCount - read.count) cannot be read; replace them with whole copies"
+        }
+        if pem.hasHiddenPart {
+            return
+                "has PKCS #7, or base64 without intact BEGIN and END lines, which may be a revocation list; replace it with a whole copy in PEM, or remove it"
+        }
+        return read.first { $0.isAltered(among: authorities) }.map {
+            "has a revocation list of \($0.issuer) that was changed after it was signed; replace it with a whole copy"
+        }
+    }
+
+    /// Whether the list names the key of one of these authorities, but none has signed it.
+    func isAltered(among authorities: [X509Certificate]) -> Bool {
+        let named = authorities.filter { authority in
+            guard let identifier = X509_get0_subject_key_id(authority.pointer) else { return false }
+            let key = Array(X509Certificate.octets(identifier))
+            return !key.isEmpty && authorityKey.contains(key)
+        }
+        return !named.isEmpty && !named.contains(where: hasSignature)
     }
 
     private static func readDER(_ bytes: [UInt8]) -> (lists: [RevocationList], isWhole: Bool) {
@@ -113,8 +135,10 @@ final class RevocationList: @unchecked Sendable {
     }
 
     /// Whether `authority` issued the list, by name and signature.
-    func isSigned(by authority: X509Certificate) -> Bool {
-        guard isNamed(after: authority), let key = X509_get0_pubkey(authority.pointer) else { return false }
+    func isSigned(by authority: X509Certificate) -> Bool { isNamed(after: authority) && hasSignature(of: authority) }
+
+    private func hasSignature(of authority: X509Certificate) -> Bool {
+        guard let key = X509_get0_pubkey(authority.pointer) else { return false }
         ERR_clear_error()
         defer { ERR_clear_error() }
         return X509_CRL_verify(pointer, key) == 1

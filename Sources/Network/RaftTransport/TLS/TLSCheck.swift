@@ -105,9 +105,10 @@ struct TLSCheck {
         for list in all {
             let namesakes = signed.filter { list.isNamed(after: $0.authority) }
             let sound = namesakes.flatMap(\.lists)
-            if namesakes.isEmpty || sound.contains(where: { $0 === list }) {
+            let isAltered = !sound.contains { $0 === list } && list.isAltered(among: contents.authorities)
+            if !isAltered, namesakes.isEmpty || sound.contains(where: { $0 === list }) {
                 usable.append(list)
-            } else if sound.isEmpty {
+            } else if isAltered || sound.isEmpty {
                 // If another list with this issuer name is valid, this one belongs to a former authority of the same
                 // name that is no longer trusted, and is ignored.
                 problems.append(

@@ -72,7 +72,7 @@ struct TLSReading {
             let bytes = try SecureFile.read(path, .authority)
             lists = RevocationList.embedded(in: bytes)
             let authorities = try X509Certificate.all(in: bytes, path: path, .authority)
-            if let damage = RevocationList.damage(in: bytes, besides: lists) {
+            if let damage = RevocationList.damage(in: bytes, besides: lists, authorities: authorities) {
                 throw RaftError(.transport, "CA file \(path) \(damage)")
             }
             new.authorities = authorities

@@ -112,7 +112,10 @@ extension BundleFolder {
     /// A list that cannot be read would be missing in the bundles, or keep their nodes from starting.
     private func textWithWholeLists(_ name: String) throws(Failure) -> String {
         let bytes = try PlainFile.bytes(file(name))
-        if let damage = OfflineRevocations.damage(inPEM: bytes) { throw Failure(.refused, "\(file(name)) \(damage)") }
+        let authorities = BundleFile.trustFiles.compactMap { try? PlainFile.text(file($0)) }
+        if let damage = OfflineRevocations.damage(inPEM: bytes, authorities: authorities) {
+            throw Failure(.refused, "\(file(name)) \(damage)")
+        }
         return PEMText(bytes).text
     }
 

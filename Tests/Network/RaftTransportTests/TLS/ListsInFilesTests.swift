@@ -109,6 +109,26 @@ struct ListsInFilesTests {
         try #require(("\u{FEFF}" + text).data(using: .utf16LittleEndian))
     }
 
+    @Test("A list that was altered, or is wrapped so that OpenSSL skips it, stops a start")
+    func hidden() throws {
+        let own = try Forge.list(of: lab.root, revoking: [lab.team])
+        var lines = own.split(separator: "\n").map(String.init)
+        let bare = lines.dropFirst().dropLast().joined(separator: "\n")
+        // This line is a part of the signature, and does not end it.
+        let line = lines[lines.count - 3]
+        lines[lines.count - 3] = line.dropLast() + (line.hasSuffix("A") ? "B" : "A")
+        let cases = [
+            (lines.joined(separator: "\n"), "changed after it was signed"), (bare, "without intact BEGIN"),
+            (own.replacing(" ", with: "\u{A0}"), "without intact BEGIN"),
+            (own.replacing("X509 CRL", with: "PKCS7"), "PKCS #7"),
+        ]
+        for (appended, reason) in cases {
+            try lab.write("ca.pem", lab.root.certificatePEM + appended + "\n")
+            let error = #expect(throws: RaftError.self) { try lab.start() }
+            #expect(error?.message.contains(reason) == true, "\(reason)")
+        }
+    }
+
     @Test("Files count however they were saved, pasted or joined")
     func savedByHand() async throws {
         let root = lab.root.certificatePEM
