@@ -229,6 +229,29 @@ struct GroupLifeTests {
         #expect(try lab.world.host(3).host?.listAside().count == 1)
     }
 
+    @Test("A replica keeps its committed entries when it returns to old copies that have elected a leader")
+    func majorityOfOldCopies() throws {
+        let lab = try HostLab(starting: [1, 2, 3])
+        try lab.create("a", on: 1, 2, 3)
+        try lab.kill(1, 2)
+        let disks = [1, 2].map { lab.world.host($0).fileSystem }
+        let copies = disks.map { $0.snapshot() }
+        try lab.start(1, 2)
+        try lab.pass(seconds: 10)
+        for _ in 1...3 { try lab.write("a", at: 3) }
+        try lab.pass(seconds: 3)
+        let last = try lab.node("a", on: 3).status.last
+        try lab.kill(1, 2, 3)
+        for (disk, copy) in zip(disks, copies) {
+            for path in disk.snapshot().keys { disk.setContents(of: path, to: copy[path]) }
+        }
+        try lab.start(1, 2)
+        try lab.pass(seconds: 10)
+        #expect(try lab.write("a", at: 1) == 1)
+        try lab.start(3)
+        #expect(try lab.node("a", on: 3).status.last == last)
+    }
+
     @Test("An old copy of a sole voter does not serve, until an operator recovers a group that has no other replica")
     func oldSoleVoter() throws {
         let lab = try HostLab(starting: [1, 2])

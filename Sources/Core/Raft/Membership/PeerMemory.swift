@@ -18,10 +18,12 @@ public protocol PeerMemory: AnyObject, Sendable {
     func remember(_ incarnation: Incarnation, of node: NodeID) throws
 }
 
-// The keys of a ``PeerMemory`` that are no members. The last two end with "zone" and "witn" in ASCII.
+// The keys of a ``PeerMemory`` that are no members. The last three end with "comm", "zone" and "witn" in ASCII.
 extension NodeID {
     /// The commit index at which a leader has contradicted the node.
     static let contradictionKey = NodeID(.max)
+    /// A recent commit index of a replica on a host. A single node starts with what its state machine has applied instead.
+    package static let commitKey = NodeID(0xFFFF_FFFF_636F_6D6D as UInt64)
     /// The fingerprint of the node's ``ZoneSetting``.
     package static let zoneKey = NodeID(0xFFFF_FFFF_7A6F_6E65 as UInt64)
     /// The node's own incarnation, once that has stored entries as a witness.

@@ -2,9 +2,12 @@
 // have the last copy, so it takes no further part. It keeps running, so that the status says why.
 
 extension NodeState {
+    /// The last entry that this node knows to be committed, also from before its start.
+    var knownCommit: LogIndex { max(commitIndex, commitIndexAtStart) }
+
     /// Whether an entry of a leader cannot be in a log with the entries that are committed here.
     func contradicts(_ entry: LogID) -> Bool {
-        guard entry.index <= commitIndex else { return false }
+        guard entry.index <= knownCommit else { return false }
         return log.term(at: entry.index).map { $0 != entry.term } ?? (entry.term > log.purged.term)
     }
 
@@ -19,11 +22,11 @@ extension NodeState {
     /// Stops voting and following for good. A restart forgets what is committed, so the record is durable.
     mutating func stopForContradiction(of entry: LogID, _ effects: inout Effects) {
         guard contradictedCommit == nil else { return }
-        contradictedCommit = commitIndex
+        contradictedCommit = knownCommit
         leader = nil
         lastLeaderContact = nil
         restTerm = nil
-        effects.add(.keepContradiction(commitIndex))
+        effects.add(.keepContradiction(knownCommit))
         effects.alarm("stopped at the leader's entry \(entry): \(contradiction?.message ?? "")")
     }
 
@@ -42,11 +45,9 @@ extension NodeState {
 }
 
 extension RecoveredLog {
-    /// The commit index at which a leader has contradicted this log; nil if none has.
-    ///
-    /// - Parameter memory: Reads the node's ``PeerMemory``.
-    func contradictedCommit(in memory: (NodeID) -> Incarnation?) -> LogIndex? {
-        guard let record = memory(.contradictionKey) else { return nil }
+    /// The index in a value of the node's ``PeerMemory``; nil if there is none, or it is not of this log.
+    func index(in record: Incarnation?) -> LogIndex? {
+        guard let record else { return nil }
         let index = LogIndex(record.rawValue)
         // A recovery leaves the record behind, because its log begins far beyond.
         return purged.index <= index && index <= last.index ? index : nil

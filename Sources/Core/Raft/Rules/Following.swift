@@ -109,7 +109,7 @@ enum Following {
     /// The last entry that the request names within the commit index, if that is not the committed one. If it is, so are all
     /// before it (Log Matching property).
     private static func contradiction(in request: AppendRequest, _ state: borrowing NodeState) -> LogID? {
-        let commitIndex = state.commitIndex
+        let commitIndex = state.knownCommit
         var entry = request.previous
         if let batch = request.entries.last(where: { $0.firstIndex <= commitIndex }) {
             entry = batch[Int(min(commitIndex, batch.lastIndex).distance(above: batch.firstIndex))].id

@@ -152,7 +152,7 @@ extension NodeState {
 
     /// What this node answers in the survey of another member.
     var knowledge: ReadIndexReply.Knowledge {
-        let committed = log.term(at: commitIndex).map { LogID(term: $0, index: commitIndex) }
+        let committed = log.term(at: knownCommit).map { LogID(term: $0, index: knownCommit) }
         return ReadIndexReply.Knowledge(committed: committed ?? log.purged, last: log.last)
     }
 

@@ -123,7 +123,12 @@ final class NodeHandle: PeerReceiver, Sendable {
     func keepHistoryID(_ id: UInt64) throws { try peers.remember(Incarnation(rawValue: id), of: 0) }
 
     /// The commit index at which a leader has contradicted this log; nil if none has.
-    func keptContradiction(of log: RecoveredLog) -> LogIndex? { log.contradictedCommit(in: peers.incarnation(of:)) }
+    func keptContradiction(of log: RecoveredLog) -> LogIndex? {
+        log.index(in: peers.incarnation(of: .contradictionKey))
+    }
+
+    /// The commit index that a host has recorded for this log; nil if there is none.
+    func keptCommit(of log: RecoveredLog) -> LogIndex? { log.index(in: peers.incarnation(of: .commitKey)) }
 
     /// - Throws: The error of the peer memory if it cannot be written.
     func keepContradiction(at index: LogIndex) throws {

@@ -45,6 +45,14 @@ extension SharedLog {
         }
     }
 
+    /// Records how far the entries of running replicas are committed and durable. Nothing waits for that.
+    package func keep(commits: [(replica: Incarnation, index: LogIndex)]) {
+        let records = commits.map {
+            SharedRecord(replica: $0.replica, content: .peer(.commitKey, Incarnation(rawValue: $0.index.rawValue)))
+        }
+        add(records, waitsForRoom: true) { _ in }
+    }
+
     /// Begins an empty replica. `completion` is called on the owner's loop once that is durable, or has failed.
     package func begin(
         _ replica: Incarnation, of name: String, founding: ClusterConfiguration?, completion: @escaping Completion

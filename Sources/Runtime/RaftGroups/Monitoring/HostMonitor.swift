@@ -29,6 +29,8 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         var leading: [Replica<Machine>] = []
         /// The replicas that have joined their groups, and whose generation is not written down yet.
         var joined: [Replica<Machine>] = []
+        /// The running replicas that have committed more than the log has on record.
+        var advanced: [(replica: Replica<Machine>, committed: LogIndex)] = []
         /// The groups whose move to this host is complete.
         var arrived: [String] = []
         var lacking: [Inventory<Machine>.Item] = []
@@ -148,6 +150,7 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         links.note(connections.links, now: time, patience: context.longestTimeout * 2)
         let found = examineReplicas()
         publish(found)
+        recordCommits(found.advanced)
         for replica in found.joined.sortedByName() { replicas.send(.noteGeneration(replica)) }
         for name in found.arrived.sorted() { replicas.send(.setMove(name, nil)) }
         for name in found.outOfOrder.names.prefix(elections.isOverloaded ? 4 : Self.maximumReconcileCount) {
@@ -162,6 +165,14 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
         return found.leading
     }
 
+    /// After a restart, a replica needs its commit index to notice a leader that old copies have elected.
+    private func recordCommits(_ advanced: [(replica: Replica<Machine>, committed: LogIndex)]) {
+        guard !advanced.isEmpty, !phase.isStopping, !log.isFull else { return }
+        for (replica, committed) in advanced { replica.recordedCommit = committed }
+        let sorted = advanced.sorted { $0.replica.name < $1.replica.name }
+        log.keep(commits: sorted.map { ($0.replica.incarnation, $0.committed) })
+    }
+
     private func examineReplicas() -> Findings {
         var found = Findings()
         let now = loop.now
@@ -173,6 +184,10 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
             let summary = replica.summary
             found.status.count(summary)
             if summary.role == .leader { found.leading.append(replica) }
+            // The log takes no record of a replica after its end, which follows its stop.
+            if summary.role != .stopped, summary.committed > replica.recordedCommit {
+                found.advanced.append((replica, summary.committed))
+            }
             if let item = inventory.check(replica, summary, now: now, grace: grace) { found.lacking.append(item) }
             if isStalled(replica, summary, beat: beat) { found.status.stalledGroups.insert(replica.name) }
             if replica.founding == nil, !replica.isGenerationNoted { found.joined.append(replica) }

@@ -25,6 +25,8 @@ final class Replica<Machine: StateMachine>: @unchecked Sendable {
     var readiness = ReplicaReadiness()
     /// For the ``HostMonitor``.
     var applying: ApplyWatch
+    /// For the ``HostMonitor``: the commit index that was last given to the log.
+    var recordedCommit = LogIndex.zero
     /// For ``LeaderSteps``: until when the planner leaves the group alone, because an operator moves it.
     var yieldsUntil = Instant.zero
     /// For ``GroupOperations``: how many recoveries wait for the answers of the other hosts.

@@ -59,6 +59,7 @@ struct ReplicaFactory<Machine: StateMachine>: HostPart {
             reads: loops.reads(), builds: loops.builds(), release: { share.release() })
         let peers = ReplicaPeers(log, replica.incarnation, hold: replica.transport.hold)
         replica.peers = peers
+        replica.recordedCommit = LogIndex(peers.incarnation(of: .commitKey)?.rawValue ?? 0)
 
         let handler = GroupLog(replica.name, logger, logBudget)
         let groupLogger = Logger(label: logger.label) { _ in handler }

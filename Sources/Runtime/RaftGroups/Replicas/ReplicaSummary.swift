@@ -13,6 +13,8 @@ struct ReplicaSummary {
     var isInOrder = false
     var isRecovered = false
     var applied = LogIndex.zero
+    /// The last entry that is committed, and durable here.
+    var committed = LogIndex.zero
     /// Whether committed entries wait to be applied.
     var hasBacklog = false
     var lackOfVote: String?
@@ -32,7 +34,8 @@ struct ReplicaSummary {
         isFull = status.logShortage != nil
         isRecovered = status.configuration?.followsRecovery(at: status.last) == true
         applied = status.lastApplied
-        hasBacklog = role != .stopped && applied < min(status.commitIndex, status.durableIndex)
+        committed = min(status.commitIndex, status.durableIndex)
+        hasBacklog = role != .stopped && applied < committed
         hasEnded = status.configuration?.hasEnded == true && status.configurationID.index <= status.commitIndex
         // A learner has no timer that would tell it that its leader is gone.
         isInOrder =

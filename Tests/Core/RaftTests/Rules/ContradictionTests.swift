@@ -32,4 +32,15 @@ struct ContradictionTests {
         #expect(desk.summary.last == LogID(4, 3))
         #expect(desk.mayVote)
     }
+
+    @Test("What was committed before the start counts, once the leader has committed other entries there")
+    func afterStart() {
+        let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2])
+        desk.state.commitIndexAtStart = 4
+        let request = AppendRequest(
+            term: 3, leader: 2, stream: StreamID(1), sequence: 1, previous: LogID(2, 1), leaderCommit: 3,
+            entries: [batch(from: 3, [3])])
+        #expect(desk.step([desk.request(.append(request))]).acts.contains(.keepContradiction(4)))
+        #expect(desk.summary.last == LogID(4, 2))
+    }
 }

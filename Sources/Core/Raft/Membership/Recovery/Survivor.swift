@@ -59,7 +59,7 @@ package struct Survivor: Hashable, Sendable {
             last: recovery.log.last, snapshot: recovery.snapshots.first?.last, configuration: configuration,
             configurationID: recovery.membership.currentID, configurationBefore: recovery.membership.before)
         generation = recovery.membership.clusterGenerationID
-        isContradicted = recovery.log.contradictedCommit(in: met) != nil
+        isContradicted = recovery.log.index(in: met(.contradictionKey)) != nil
         for id in knownMembers.map(\.id) where id != node {
             if let incarnation = met(id) { self.met[id] = incarnation }
         }

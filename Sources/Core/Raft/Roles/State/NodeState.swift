@@ -27,7 +27,8 @@ struct NodeState: ~Copyable, Sendable {
 
     // MARK: Volatile state (Raft, Figure 2)
     private(set) var commitIndex: LogIndex
-    let commitIndexAtStart: LogIndex
+    /// What the earlier process is known to have committed. It can be above ``commitIndex``, which waits for a leader.
+    var commitIndexAtStart: LogIndex
     /// The commit index at which a leader has contradicted this node; see ``contradiction``.
     var contradictedCommit: LogIndex?
     /// The last entry that the Applier has been told to apply.

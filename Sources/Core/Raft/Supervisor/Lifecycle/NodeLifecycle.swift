@@ -174,6 +174,7 @@ actor NodeLifecycle {
             snapshots: SnapshotState(
                 builder: incarnation, isEnabled: stores.snapshots != nil && parts.applier.makesSnapshots,
                 newest: recovery.newest, now: loops.loop.now))
+        node.commitIndexAtStart = max(node.commitIndexAtStart, parts.handle.keptCommit(of: recovery.log) ?? 0)
         node.contradictedCommit = parts.handle.keptContradiction(of: recovery.log)
         if node.membership.current != nil { node.survey.begin(in: node.currentTerm, now: node.now) }
         node.hasBeenWitness = parts.handle.hasBeenWitness(incarnation)
