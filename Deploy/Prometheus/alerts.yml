@@ -188,7 +188,7 @@ groups:
           description: "It serves old data to local reads, and cannot replace the leader soon. If the gap does not shrink, its disk, processor or network is too slow for the load."
 
       - alert: RaftElectionsRepeat
-        expr: max by (job) (increase(raft_term[15m])) > 5
+        expr: max by (job) (changes(raft_term[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} elects one leader after the other"

@@ -51,6 +51,11 @@ struct StartSurvey: Sendable {
         return lastLog >= newestLog || waited >= timeout.upperBound * 2
     }
 
+    /// Whether this node has heard no leader since its start, and some member has not answered.
+    fileprivate func isIncomplete(_ state: borrowing NodeState) -> Bool {
+        startedAt != nil && silentMembers(state).contains { !met.contains($0) }
+    }
+
     private func silentMembers(_ state: borrowing NodeState) -> [NodeID] {
         let me = state.me
         return (state.membership.current?.members ?? []).map(\.id).filter { $0 != me && !answered.contains($0) }
@@ -148,6 +153,15 @@ extension NodeState {
         guard last == membership.currentID, let configuration = membership.current else { return false }
         let isBeginning = last == LogID(term: 0, index: 1) || (last == log.purged && IndexGap.isBefore(last.index))
         return isBeginning && configuration.members.allSatisfy { $0.incarnation == nil }
+    }
+
+    /// Returns the term for an election.
+    ///
+    /// An old copy would repeat a term that a silent member has seen. That member would take the new entries for its own, and
+    /// never notice the loss. So a random number of terms is left out.
+    mutating func drawElectionTerm() -> Term {
+        guard survey.isIncomplete(self) else { return currentTerm.next }
+        return Term(currentTerm.next.rawValue &+ random.next() % 1000)
     }
 
     /// What this node answers in the survey of another member.

@@ -102,4 +102,15 @@ struct StartSurveyTests {
         answer(desk, from: 3, term: 1)
         #expect(grants(desk, .vote, term: 2, last: LogID(1, 0)))
     }
+
+    @Test("It campaigns in a random term while a member is silent, so that an old copy repeats none")
+    func skippedTerms() {
+        let desk = started()
+        answer(desk, from: 2)
+        let terms = (0..<10).map { _ in desk.state.drawElectionTerm() }
+        #expect(Set(terms).count > 5 && terms.allSatisfy { $0 > 2 })
+        answer(desk, from: 3)
+        let next = desk.state.drawElectionTerm()
+        #expect(next == 3)
+    }
 }

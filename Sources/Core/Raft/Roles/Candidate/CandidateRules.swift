@@ -91,7 +91,7 @@ struct CandidateRules: RoleRules {
     }
 
     private mutating func startVote(_ state: inout NodeState, _ effects: inout Effects) -> Transition {
-        let term = state.currentTerm.next
+        let term = state.drawElectionTerm()
         round = state.random.next()
         granted = []
         hasAsked = false
