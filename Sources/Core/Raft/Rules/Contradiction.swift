@@ -19,20 +19,35 @@ extension NodeState {
         commitIndex > commitIndexAtStart || request.leaderCommit >= index
     }
 
-    /// Stops voting and following for good. A restart forgets what is committed, so the record is durable.
     mutating func stopForContradiction(of entry: LogID, _ effects: inout Effects) {
+        stopForGood("stopped at the leader's entry \(entry)", &effects)
+    }
+
+    /// Stops a sole member whose cluster has gone on with other members. The caller ends its role.
+    mutating func stopAsOutgrown(knownBy member: NodeID, _ effects: inout Effects) {
+        stopForGood("stopped by node \(member)", &effects)
+    }
+
+    /// Stops voting and following. A restart forgets what is committed, so the record is durable.
+    private mutating func stopForGood(_ occasion: String, _ effects: inout Effects) {
         guard contradictedCommit == nil else { return }
         contradictedCommit = knownCommit
         leader = nil
         lastLeaderContact = nil
         restTerm = nil
         effects.add(.keepContradiction(knownCommit))
-        effects.alarm("stopped at the leader's entry \(entry): \(contradiction?.message ?? "")")
+        effects.alarm("\(occasion): \(contradiction?.message ?? "")")
     }
 
-    /// Why this node has stopped; nil unless a leader has contradicted it.
+    /// Why this node has stopped; nil unless another member has contradicted it.
     var contradiction: RaftError? {
         guard let contradictedCommit else { return nil }
+        guard membership.current?.members.count != 1 else {
+            return RaftError(
+                .stopped,
+                "node \(me) is its cluster's only member, but other nodes have data of a time when that had more: it was bootstrapped again, or runs on an old copy. It keeps its data, and takes no further part. Remove it from their cluster, and add it again with an empty data directory. To begin anew instead, stop those nodes, and bootstrap an empty directory"
+            )
+        }
         let ways =
             settings.environment.share == nil
             ? "To go on with this data, stop the other members, and use `raft recover` here. To give it up, remove the member, and add it again with an empty data directory"

@@ -78,6 +78,8 @@ enum Housekeeping {
             break  // The leader changes the configuration.
         case .removed(let member):
             noteRemoval(by: member, &state, &effects)
+        case .outgrown(let member):
+            state.stopAsOutgrown(knownBy: member, &effects)
         }
         return .stay
     }

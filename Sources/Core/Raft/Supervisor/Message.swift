@@ -61,6 +61,8 @@ enum Message: Sendable {
         case rejoinQuestion(NodeID, token: UInt64)
         /// This member refused a connection because this node was removed from the cluster.
         case removed(by: NodeID)
+        /// This node is its cluster's only member, but another one has data of a time when that cluster was larger.
+        case outgrown(knownBy: NodeID)
     }
 
     /// What the node's own parts report.

@@ -263,6 +263,12 @@ final class NodeHandle: PeerReceiver, Sendable {
         {
             return Self.otherHistory(hello, than: ours)
         }
+        if let configuration, Self.hasOutgrown(hello, mine, configuration) {
+            _ = mailbox.offer(.peer(.outgrown(knownBy: hello.node)), headroom: Self.peerHeadroom)
+            return .refused(
+                "node \(mine.node) has lost its data, and has begun alone again; remove the member, and add it again with an empty data directory"
+            )
+        }
         if let configuration, !configuration.contains(hello.node), mine.configuration >= hello.configuration {
             if configuration.isRemoved(hello.node, hello.incarnation) {
                 // A removed leader continues to lead until the others have its entries, and then lets another member
@@ -300,6 +306,16 @@ final class NodeHandle: PeerReceiver, Sendable {
         return recognise(
             hello, as: member, in: configuration, isLasting: min(commitIndex, durableIndex) >= mine.configuration.index,
             isNewer: hello.configuration > mine.configuration && isOfThisHistory)
+    }
+
+    /// Whether a peer proves that this node, which has never had a second member, is an old copy or was bootstrapped again. A
+    /// history id needs a second member, and only this node could have added that.
+    ///
+    /// A repeated restore looks the same, but is meant to win.
+    private static func hasOutgrown(_ peer: Hello, _ own: Hello, _ configuration: ClusterConfiguration) -> Bool {
+        guard own.history == nil, peer.history?.isCommitted == true, peer.bootstrap != nil else { return false }
+        return peer.bootstrap == own.bootstrap && configuration.members.map(\.id) == [own.node]
+            && !configuration.followsRecovery(at: own.configuration)
     }
 
     /// Refuses a node that claims to be a member of a newer configuration, as long as this member has a leader.

@@ -59,6 +59,9 @@ extension CandidateRules {
         case .peer(.removed(let member)):
             Housekeeping.noteRemoval(by: member, &state, &effects)
             return .become(state.passiveRole)
+        case .peer(.outgrown(let member)):
+            state.stopAsOutgrown(knownBy: member, &effects)
+            return .become(state.passiveRole)
         case .local(.tick):
             guard state.electionTimer.isDue(state.now) else { return .stay }
             if phase == .vote { state.settings.reached(.splitVote) }

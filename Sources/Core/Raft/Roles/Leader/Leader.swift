@@ -85,6 +85,9 @@ extension LeaderRules {
             return .handOver(state.passiveRole)
         case .removed, .connectionBroke, .found, .unreachable:
             break  // A leader relies on its quorum and on its replication streams instead.
+        case .outgrown(let member):
+            state.stopAsOutgrown(knownBy: member, &effects)
+            return .become(state.passiveRole)
         case .rejoining(let peer, let incarnation):
             noteRejoining(peer, incarnation, state)
         case .rejoinQuestion(let peer, let token):

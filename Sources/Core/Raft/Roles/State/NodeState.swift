@@ -302,7 +302,7 @@ struct NodeState: ~Copyable, Sendable {
         // A witness does not campaign, so it remembers the last leader.
         if let text = outdatedCandidates.text(self) { return text }
         guard leader == nil else { return nil }
-        if contradictedCommit != nil { return "it has stopped, because a leader lacks entries that it has committed" }
+        if contradictedCommit != nil { return "it has stopped, because another member has a different history" }
         return survey.text(self) ?? unreachable.text(membership.current) ?? survey.textOfLack(self) ?? waitText
     }
 
