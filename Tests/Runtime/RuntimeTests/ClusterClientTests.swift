@@ -351,6 +351,26 @@ struct ClusterClientTests {
         #expect(!audit.contains(#"app","event":"application""#))
     }
 
+    @Test("A recovery that an old member has refused is not tried again at the next start")
+    func refusedOrder() async throws {
+        let members: InitialMembers = [1: addresses[0], 2: addresses[1]]
+        try await lab.run(1, listen: addresses[0], members: members) { first in
+            try await lab.run(2, listen: addresses[1], members: members) { _ in
+                _ = try await first.state.until { _ in true }
+            }
+        }
+        let new = lab.directory.file("new")
+        let order = RecoveryOrder(from: lab.data(1), into: new, address: nil)
+        try order.write()
+        let error = await #expect(throws: RaftError.self) {
+            try await order.carryOut(
+                settings: Configuration(id: 1, cluster: "test"), ask: { _ in [OldMember(2, end: .newer)] },
+                machine: { Counter() })
+        }
+        #expect(error?.message.contains("recover from node 2") == true)
+        #expect(try RecoveryOrder(for: new) == nil)
+    }
+
     @Test("A program starts on a recovered directory with its first list of members")
     func recovered() async throws {
         let members: InitialMembers = [1: addresses[0], 2: addresses[1]]

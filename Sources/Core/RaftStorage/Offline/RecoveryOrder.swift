@@ -92,7 +92,7 @@ package struct RecoveryOrder {
         try fileSystem.replace(path, with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
-    /// Carries out the recovery, or finishes an interrupted one, and removes the order.
+    /// Carries out the recovery, or finishes an interrupted one, and removes the order. A refusal removes it too.
     ///
     /// - Parameters:
     ///   - check: returns the check of the replay, given the survivor's mark.
@@ -118,9 +118,11 @@ package struct RecoveryOrder {
             }
             let answers = succession.isDrill ? [] : try await ask(survivor)
             do throws(RaftError) { try recovery.plan.check(against: answers) } catch {
+                // Otherwise a later start would recover as soon as the members that object are silent for a moment.
+                try remove()
                 throw RaftError(
                     error.code,
-                    "\(error.message). Nothing was changed. To change the options, repeat `raft recover apply`; to give the recovery up, remove \(path) and start on \(source)"
+                    "\(error.message). The order \(path) is removed, and nothing else was changed. To try again, repeat `raft recover apply`; to give the recovery up, start on \(source)"
                 )
             }
             var settings = settings
@@ -128,8 +130,12 @@ package struct RecoveryOrder {
                 .flatMap(check)
             try recovery.apply(into: directory, settings: settings, machine: machine)
         }
+        try remove()
+    }
+
+    private func remove() throws(RaftError) {
         try fileSystem.remove(path)
         // Otherwise the order could return after a power cut, when the old directory is gone.
-        try fileSystem.syncDirectory(directory + "/..")
+        try fileSystem.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".")
     }
 }
