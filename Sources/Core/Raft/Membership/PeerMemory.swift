@@ -21,7 +21,7 @@ public protocol PeerMemory: AnyObject, Sendable {
 // The keys of a ``PeerMemory`` that are no members. The last three end with "comm", "zone" and "witn" in ASCII.
 extension NodeID {
     /// The commit index at which a leader has contradicted the node.
-    static let contradictionKey = NodeID(.max)
+    package static let contradictionKey = NodeID(.max)
     /// A recent commit index of a replica on a host. A single node starts with what its state machine has applied instead.
     package static let commitKey = NodeID(0xFFFF_FFFF_636F_6D6D as UInt64)
     /// The fingerprint of the node's ``ZoneSetting``.

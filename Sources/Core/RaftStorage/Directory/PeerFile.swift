@@ -30,7 +30,7 @@ public final class PeerFile: PeerMemory {
     }
 
     /// The number of remembered members, without the other values of a ``PeerMemory``.
-    var count: Int { known.withLock { $0.keys.count { ![0, .zoneKey, .witnessKey].contains($0) } } }
+    var count: Int { known.withLock { $0.keys.count { ![0, .contradictionKey, .zoneKey, .witnessKey].contains($0) } } }
 
     public func incarnation(of node: NodeID) -> Incarnation? { known.withLock { $0[node] } }
 

@@ -109,6 +109,14 @@ package final class OfflineRecovery: Sendable {
         ) { snapshots throws(RaftError) in
             // A node can start on the new directory as soon as it is complete, so these must be there by then.
             try RevocationFile.pass(from: sources.pathsOfRevocations, to: path, source.fileSystem)
+            // The node keeps its recorded zone, so it must notice if it now runs in another one.
+            if let zone = plan.survivor.zoneSetting {
+                do {
+                    try PeerFile(directory: path, fileSystem: source.fileSystem).remember(zone, of: .zoneKey)
+                } catch {
+                    throw RaftError(error, or: .storage)
+                }
+            }
             let made: Machine
             do { made = try machine() } catch {
                 throw RaftError(error, or: .stateMachine)

@@ -417,4 +417,16 @@ struct OfflineRecoveryTests {
         let newer = #expect(throws: RaftError.self) { try Self.recovery(disk) }
         #expect(newer?.code == .wrongDirectory)
     }
+
+    @Test(
+        "The new directory remembers the setting of the zone, so that a node in another zone does not count for the old one"
+    )
+    func zone() throws {
+        let disk = SimulatedFileSystem(seed: 1)
+        try Self.prepare(disk)
+        let setting = Incarnation(rawValue: 77)
+        try PeerFile(directory: Self.old, fileSystem: disk).remember(setting, of: .zoneKey)
+        try Self.apply(Self.recovery(disk))
+        #expect(try PeerFile(directory: Self.new, fileSystem: disk).incarnation(of: .zoneKey) == setting)
+    }
 }

@@ -19,6 +19,8 @@ package struct Survivor: Hashable, Sendable {
     package var generation: UInt64?
     /// Whether a leader has contradicted its committed entries, so that it never votes again.
     package var isContradicted = false
+    /// The fingerprint of the ``ZoneSetting`` with which it ran, or else that of its recorded zone.
+    package var zoneSetting: Incarnation?
 
     package init(
         cluster: String, node: NodeID, incarnation: Incarnation, hardState: HardState, last: LogID, snapshot: LogID?,
@@ -60,6 +62,8 @@ package struct Survivor: Hashable, Sendable {
             configurationID: recovery.membership.currentID, configurationBefore: recovery.membership.before)
         generation = recovery.membership.clusterGenerationID
         isContradicted = recovery.log.index(in: met(.contradictionKey)) != nil
+        let recorded = configuration.zone(of: node).map { Incarnation(rawValue: ZoneSetting.fingerprint(of: $0)) }
+        zoneSetting = met(.zoneKey) ?? recorded
         for id in knownMembers.map(\.id) where id != node {
             if let incarnation = met(id) { self.met[id] = incarnation }
         }
