@@ -147,8 +147,9 @@ extension NodeState {
 
     /// Whether the log has only the configuration of a bootstrap or a restore.
     ///
-    /// The first configuration of a group on hosts binds its members, because the hosts have agreed on it.
+    /// Hosts meet for all their groups at once: they agree on a new group's members, and wait for each other after a restore.
     fileprivate var hasOnlyFirstConfiguration: Bool {
+        guard settings.environment.share == nil else { return false }
         let last = log.last
         guard last == membership.currentID, let configuration = membership.current else { return false }
         let isBeginning = last == LogID(term: 0, index: 1) || (last == log.purged && IndexGap.isBefore(last.index))

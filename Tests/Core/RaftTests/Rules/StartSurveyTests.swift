@@ -113,4 +113,14 @@ struct StartSurveyTests {
         let next = desk.state.drawElectionTerm()
         #expect(next == 3)
     }
+
+    @Test("A replica on a host needs only a majority, because the hosts have met already")
+    func replica() {
+        let desk = Desk(LearnerRules(), term: 0, voters: nil) {
+            $0.environment.share = HostShare(MemoryBudget(byteCount: 1 << 20), rests: false, noticeDelay: .zero)
+        }
+        desk.step([.admin(.initialize(Desk<LearnerRules>.configuration([1, 2, 3]), Caller().completion))])
+        let needsAllVoters = desk.state.needsAllVoters
+        #expect(!needsAllVoters && grants(desk, term: 1, last: LogID(1, 0)))
+    }
 }
