@@ -208,6 +208,22 @@ struct SettingTableTests {
         #expect(refusal?.code == .usage && refusal?.message.contains("systemd deletes") == true)
     }
 
+    @Test(
+        "Under the unit, backups and audit records are not kept where a stop deletes them",
+        arguments: ["BACKUP", "AUDIT"])
+    func temporaryFiles(setting: String) {
+        let environment = ["RUNTIME_DIRECTORY": "/run/raft", "RAFT_" + setting: "/var/tmp/raft"]
+        #expect(failure(Self.complete, environment: environment)?.message.contains("set RAFT_" + setting) == true)
+    }
+
+    @Test("A host that is told to be a witness does not start")
+    func witnessHost() {
+        let refusal = #expect(throws: Failure.self) {
+            try ServePlan(.host, SettingValues { $0 == "RAFT_WITNESS" ? "1" : nil })
+        }
+        #expect(refusal?.message.contains("cannot be a witness") == true)
+    }
+
     @Test("The largest accepted snapshot has 1 TiB unless configured otherwise")
     func snapshots() throws {
         #expect(try configuration(Self.complete).node.maximumSnapshotBytes == 1 << 40)

@@ -39,14 +39,14 @@ package enum ServiceSandbox {
         return nil
     }
 
-    /// Refuses a data directory that the end of this process would delete. An operator may set it without a bundle.
-    static func check(data directory: String, environment: (String) -> String?) throws(Failure) {
+    /// Refuses a path for data that the end of this process would delete. An operator may set it without a bundle.
+    static func check(_ path: String, of flag: String, environment: (String) -> String?) throws(Failure) {
         guard environment("RUNTIME_DIRECTORY") == runtimeFolder,
-            let folder = (temporary + [runtimeFolder]).first(where: Path(directory).isWithin)
+            let folder = (temporary + [runtimeFolder]).first(where: Path(path).isWithin)
         else { return }
         throw Failure(
             .usage,
-            "--data \(directory): systemd deletes what this service has in \(folder) whenever it stops; set RAFT_DATA to a path in /var/lib/raft or /srv"
+            "\(flag) \(path): systemd deletes what this service has in \(folder) whenever it stops; set \(Setting.variable(of: flag)) to a path in /var/lib/raft or /srv"
         )
     }
 

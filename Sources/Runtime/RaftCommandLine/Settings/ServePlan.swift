@@ -39,6 +39,7 @@ package struct ServePlan: Sendable {
     ) throws(Failure) {
         self.init(kind)
         try values.checkSpelling(for: kind)
+        if kind == .host { try values.checkIsNoWitness() }
         var given: [(setting: Setting, value: Setting.Given)] = []
         for setting in SettingTable.settings(of: kind) {
             if let value = try values.given(setting) { given.append((setting, value)) }
@@ -57,10 +58,15 @@ package struct ServePlan: Sendable {
         } catch {
             throw error as? Failure ?? Failure(.usage, "\(error)")
         }
-        try ServiceSandbox.check(data: process.directory, environment: values.environment)
         try completeMembers()
         if flags.contains("--peer-listen") { try completePeers() }
         if flags.contains("--backup") { try completeBackup(values) }
+        let stored = [
+            ("--data", process.directory), ("--backup", process.backup?.directory), ("--audit", process.options.audit),
+        ]
+        for case (let flag, let path?) in stored {
+            try ServiceSandbox.check(path, of: flag, environment: values.environment)
+        }
         let (least, heartbeat) = (process.node.electionTimeout.lowerBound, process.node.heartbeatInterval)
         guard least > heartbeat * 2 else {
             throw Failure(

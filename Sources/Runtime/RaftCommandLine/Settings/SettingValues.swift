@@ -26,6 +26,15 @@ package struct SettingValues {
         try VariableSpelling.check(names, against: optional.map(\.variable), flagged: flagged)
     }
 
+    /// Other variables of nodes merely have no effect on a host. With this one, a machine would get data that is not meant for it.
+    func checkIsNoWitness() throws(Failure) {
+        let variable = Setting.variable(of: "--witness")
+        guard let text = Console.setting(environment(variable)), try Console.isOn(text, variable: variable) else {
+            return
+        }
+        throw Failure(.usage, "\(variable) is set, but a host cannot be a witness, and would get data; unset it")
+    }
+
     /// Nil if the setting is not given, or is a switch that is off.
     func given(_ setting: Setting) throws(Failure) -> Setting.Given? {
         let (flag, variable) = (setting.flag, setting.variable)
