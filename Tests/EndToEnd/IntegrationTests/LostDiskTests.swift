@@ -59,4 +59,27 @@ struct LostDiskTests {
         #expect(try await cluster.run("put", "new", "2", "--timeout", "2s").code != 0)
         #expect(try await cluster.run("get", "old5", "--timeout", "1s").code != 3)
     }
+
+    @Test("A sole initial member that is bootstrapped again stops when the later members call, also after a restart")
+    func outgrown() async throws {
+        let cluster = try await ServedCluster(3)
+        try await cluster.bootstrap([1])
+        for id in 2...3 {
+            try await cluster.start(id, data: "data-\(id)", "--join")
+            let address = String(cluster.list([id]).dropFirst(2))
+            try await cluster.require("member", "add", "\(id)", address, "--wait", "--timeout", "60s")
+            try await cluster.require("member", "promote", "\(id)", "--timeout", "60s")
+        }
+        try await cluster.stop(1, SIGKILL)
+        for name in ["data-1", "data-1.started"] { try FileManager.default.removeItem(atPath: cluster.file(name)) }
+        try await cluster.putUntilDone("a", "1")
+        for _ in 1...2 {
+            try await cluster.start(1, data: "data-1", "--bootstrap", "--members", cluster.list([1]))
+            try await eventually("the status says why node 1 has stopped") {
+                try await cluster.run("status").text.contains("it was bootstrapped again")
+            }
+            #expect(try await cluster.run("put", "b", "2", "--context", "only-1.json", "--timeout", "2s").code != 0)
+            try await cluster.stop(1)
+        }
+    }
 }

@@ -422,7 +422,7 @@ struct OfflineRecoveryTests {
         "The new directory remembers the setting of the zone, so that a node in another zone does not count for the old one"
     )
     func zone() throws {
-        let disk = SimulatedFileSystem(seed: 1)
+        let disk = SimulatedFileSystem()
         try Self.prepare(disk)
         let setting = Incarnation(rawValue: 77)
         try PeerFile(directory: Self.old, fileSystem: disk).remember(setting, of: .zoneKey)

@@ -12,7 +12,7 @@ struct TableTests {
         case forward, forwardReply
         case initialize, transfer, stop, stopWithoutCaller
         case changeMembership, removed, connectionBroke, found, unreachable, foundElsewhere, campaign, rejoining,
-            rejoinQuestion
+            rejoinQuestion, outgrown
         case append, heartbeat, vote, preVote, timeoutNow
         case appendReply, heartbeatReply, voteReply, preVoteReply
         case durable, writeFailed, logRoom, stateRoom, applied, digested, applyFailed, streamStarted, streamEnded,
@@ -36,6 +36,7 @@ struct TableTests {
             case .admin(.changeMembership): [.changeMembership]
             case .client(.awaitCopies): [.awaitCopies]
             case .peer(.removed): [.removed]
+            case .peer(.outgrown): [.outgrown]
             case .peer(.connectionBroke): [.connectionBroke]
             case .peer(.found): [.found]
             case .peer(.unreachable): [.unreachable]
@@ -106,6 +107,7 @@ struct TableTests {
                 )
             case .awaitCopies: return .awaitCopies(1, Caller().completion)
             case .removed: return .removed(by: 2)
+            case .outgrown: return .peer(.outgrown(knownBy: 2))
             case .connectionBroke: return .connectionBroke(from: 2)
             case .unreachable: return .unreachable(2, at: "node-2", reason: "test")
             case .foundElsewhere: return .foundElsewhere(2, at: "b:1")
@@ -246,6 +248,12 @@ struct TableTests {
         .removed: [
             Cell(.stay, "warning"), Cell(.become(.follower), "warning"), Cell(.become(.follower), "warning"), drop,
             Cell(.stay, "warning"),
+        ],
+        .outgrown: [
+            Cell(.stay, "keep contradiction", "error"), Cell(.become(.follower), "keep contradiction", "error"),
+            Cell(.become(.follower), "keep contradiction", "error"),
+            Cell(.become(.follower), "keep contradiction", "error", "end streams"),
+            Cell(.stay, "keep contradiction", "error"),
         ],
         // No node here follows node 2; see SuspicionTests.
         .connectionBroke: Array(repeating: drop, count: 5),
