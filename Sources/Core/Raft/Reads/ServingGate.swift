@@ -15,10 +15,12 @@ package final class ServingGate: Sendable {
         case removed(Removal?)
     }
 
-    /// The node is no longer a member, so its state and its permissions grow old.
+    /// The node no longer takes part, so its state and its permissions grow old.
     struct Removal: Hashable, Sendable {
         /// Lets a client that knows only this node find the cluster.
         var leader: LeaderHint?
+        /// Whether it has stopped by itself, for a ``NodeState/contradiction``.
+        var isContradicted = false
     }
 
     /// The floor that the rules have set, and the reasons to keep the gate closed all the same.
@@ -59,7 +61,9 @@ package final class ServingGate: Sendable {
     /// The answer to every call, also of the node's own program, once the node was removed; otherwise nil.
     var removal: RaftError? {
         guard !isOpen, let removal = wanted.withLock({ $0.removal }) else { return nil }
-        return RaftError(removed: id, leader: removal.leader)
+        guard removal.isContradicted else { return RaftError(removed: id, leader: removal.leader) }
+        return RaftError(
+            .notLeader, "node \(id) serves no clients: \(NodeState.textOfContradiction); call another member")
     }
 
     /// The answer to a read; nil if it may begin. A read that asks the leader waits for an entry above the floor anyway.
@@ -76,7 +80,9 @@ package final class ServingGate: Sendable {
     package var reason: String? { isOpen ? nil : obstacle }
 
     private var obstacle: String {
-        if removal != nil { return "it was removed from the cluster" }
+        if let removal = wanted.withLock({ $0.removal }) {
+            return removal.isContradicted ? NodeState.textOfContradiction : "it was removed from the cluster"
+        }
         if let difference = wanted.withLock({ $0.difference }) { return difference.reason(of: id) }
         if let hold = wanted.withLock({ $0.hold }) { return hold }
         if let text = explanation.withLock({ $0 }) { return text }
@@ -151,10 +157,12 @@ package final class ServingGate: Sendable {
 }
 
 extension NodeState {
-    /// Closes the gate of a removed node. Called at the end of each step.
+    /// Closes the gate of a removed or contradicted node. Called at the end of each step.
     mutating func reportRemoval(_ effects: inout Effects) {
-        guard isRemoved || reportedRemoval != nil else { return }
-        let removal = isRemoved ? ServingGate.Removal(leader: leaderHint) : nil
+        let isContradicted = contradictedCommit != nil
+        let isOut = isRemoved || isContradicted
+        guard isOut || reportedRemoval != nil else { return }
+        let removal = isOut ? ServingGate.Removal(leader: leaderHint, isContradicted: isContradicted) : nil
         guard removal != reportedRemoval else { return }
         reportedRemoval = removal
         effects.add(.setGate(.removed(removal)))

@@ -2,6 +2,8 @@
 // have the last copy, so it takes no further part. It keeps running, so that the status says why.
 
 extension NodeState {
+    static let textOfContradiction = "it has stopped, because another member has a different history"
+
     /// The last entry that this node knows to be committed, also from before its start.
     var knownCommit: LogIndex { max(commitIndex, commitIndexAtStart) }
 

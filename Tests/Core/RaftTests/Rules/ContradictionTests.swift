@@ -43,4 +43,17 @@ struct ContradictionTests {
         #expect(desk.step([desk.request(.append(request))]).acts.contains(.keepContradiction(4)))
         #expect(desk.summary.last == LogID(4, 2))
     }
+
+    @Test("The member then serves no clients, and answers no probes")
+    func servesNothing() {
+        let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2], commit: 4)
+        desk.step([desk.request(append(after: LogID(2, 1), [3]))])
+        var effects = Effects()
+        desk.state.reportRemoval(&effects)
+        let gate = ServingGate(of: 1)
+        gate.set(.floor(0))
+        gate.set(.removed(desk.state.reportedRemoval))
+        #expect(gate.refusal(of: .local)?.message.contains("a different history") == true)
+        desk.expect(desk.request(.readIndex(ReadIndexRequest(term: 3, asker: 3, id: 0))))
+    }
 }

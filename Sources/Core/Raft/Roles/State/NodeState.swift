@@ -302,7 +302,7 @@ struct NodeState: ~Copyable, Sendable {
         // A witness does not campaign, so it remembers the last leader.
         if let text = outdatedCandidates.text(self) { return text }
         guard leader == nil else { return nil }
-        if contradictedCommit != nil { return "it has stopped, because another member has a different history" }
+        if contradictedCommit != nil { return Self.textOfContradiction }
         return survey.text(self) ?? unreachable.text(membership.current) ?? survey.textOfLack(self) ?? waitText
     }
 
@@ -345,6 +345,8 @@ struct NodeState: ~Copyable, Sendable {
     /// Refuses a read request, because this node does not lead in the request's term.
     mutating func refuse(_ request: ReadIndexRequest, _ path: any ReplyPath, _ effects: inout Effects) {
         guard !ReachProbe.ignores(request, self) else { return }
+        // Otherwise each follower would seem to reach one member more than its leader, and would take over.
+        guard contradictedCommit == nil || request.id == ReadIndexRequest.surveyID else { return }
         var reply = ReadIndexReply(term: currentTerm, id: request.id, index: nil)
         if request.id == ReadIndexRequest.surveyID {
             survey.noteQuestion(from: request.asker, now: now)
