@@ -95,6 +95,7 @@ struct GenerationChoiceTests {
             replica.voters = [1]
             replica.term = term
             list.replicas = [replica]
+            if generation == 0 { list.problem = "start it with --join" }
             list.safeguards = Safeguards()
             list.safeguards?.generation = generation
             return .success(list)
@@ -104,6 +105,6 @@ struct GenerationChoiceTests {
             choice: GenerationChoice([answer("old:1", 0, refusal: "superseded")]))
         #expect(table.endpoint(of: 1) == "new:1" && table.rows.map(\.replica.term) == [4])
         let text = table.statusText(color: false)
-        #expect(text.contains("old:1: superseded") && text.contains("the generations differ"))
+        #expect(text.contains("old:1: superseded; start it with --join") && text.contains("the generations differ"))
     }
 }

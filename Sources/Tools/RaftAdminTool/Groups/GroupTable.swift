@@ -26,7 +26,13 @@ struct GroupTable {
             // A host may answer at two addresses, and another generation may use its id.
             if let list = try? result.get() {
                 guard seen.insert([list.host.rawValue, list.safeguards?.generation ?? 0]).inserted else { continue }
-                if choice.outsiders[endpoint] != nil { outsiders[endpoint] = list }
+                if let reason = choice.outsiders[endpoint] {
+                    outsiders[endpoint] = list
+                    // A restored host that waits says how to go on.
+                    let text = "\(endpoint): \(reason)" + (list.problem.map { "; \($0)" } ?? "")
+                    hosts.append((endpoint, .failure(RaftClientError(.unavailable, text))))
+                    continue
+                }
             }
             hosts.append((endpoint, choice.screening(result, of: endpoint)))
         }
