@@ -72,6 +72,24 @@ struct RestoreTests {
         #expect(try await restore("--cluster prod --supersede --from-cluster test").code == 0)
     }
 
+    @Test("The backup of a drill replaces a cluster only if the operator names its generation")
+    func backupOfDrill() async throws {
+        let cluster = try await ServedCluster(1)
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("snapshot", "save", "backup")
+        try await cluster.stop(1)
+        let restore = "$RAFT snapshot restore --id 1 --cluster test --members \(cluster.members)"
+        try await cluster.shell(restore + " backup --data drill --drill")
+        try await cluster.start(1, data: "drill")
+        try await cluster.putUntilDone("a", "2")
+        try await cluster.require("snapshot", "save", "repaired")
+        let line = restore + " repaired --data new --supersede"
+        let refused = try await RaftProgram.shell(line, in: cluster.directory.path)
+        #expect(refused.code == 1 && refused.errors.contains("Add --supersede-generation"), "\(refused.errors)")
+        #expect(try await cluster.shell(line + " --supersede-generation abc").contains("abc"))
+    }
+
     @Test(
         "The same restore, repeated member by member, replaces the first and stops its other members",
         arguments: [1, 2])

@@ -93,6 +93,17 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         )
     }
 
+    /// A drill does not know the cluster that it came from, which would then run on beside the restored one.
+    private func checkOriginalIsKnown(to backup: BackupFile) throws(Failure) {
+        guard supersede, generation.supersedeGeneration.isEmpty,
+            let source = try? SavedSnapshot(backup.path).manifest.bootstrap, Succession.isDrill(source)
+        else { return }
+        throw Failure(
+            .refused,
+            "\(backup.name) is a backup of a drill, so --supersede would not stop the original cluster. Nothing was written. Add --supersede-generation with the original's id, which `raft status` or `raft snapshot inspect` of its backup shows. If it is gone for good, give \(String(source, radix: 16))"
+        )
+    }
+
     /// Hosts that are each restored alone would be so many services.
     private func checkCount(of hosts: ClusterConfiguration, for backup: HostBackup) throws(Failure) {
         let count = hosts.voters.count
@@ -125,6 +136,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         }
         let backup = try BackupFile(file, besides: data)
         try checkCluster(of: backup)
+        try checkOriginalIsKnown(to: backup)
         if let hosts = try backup.ofHosts() { return try restore(hosts, from: backup, on: members) }
         let path = backup.path
         var generator = SystemRandomNumberGenerator()
