@@ -74,10 +74,19 @@ extension LeaderRules {
     ///
     /// It waits for no earlier commit, because that may need this member's zone. No vote changes, so every quorum stays the same.
     func correction(by request: ConfigurationRequest, _ state: borrowing NodeState) -> MembershipChange.Outcome? {
-        guard case .zone(let id, let zone) = request, hasOpened, let configuration = state.membership.current,
-            let setting = DataCopies(configuration, progress, state).changedZone(of: id)
-        else { return nil }
+        guard case .zone(let id, let zone) = request, hasOpened, let configuration = state.membership.current else {
+            return nil
+        }
+        let changed = DataCopies(configuration, progress, state).changedZones
+        guard let setting = changed[id] else { return nil }
         let outcome = MembershipChange.correcting([id: zone ?? setting], in: configuration)
+        if case .refused = outcome {
+            // Swapped zones can only be corrected together. A setting that names a recorded zone is no typing error.
+            let recorded = configuration.members.compactMap { configuration.zoneID(of: $0.id) }
+            var zones = changed.filter { recorded.contains(ZoneID($0.value)) }
+            zones[id] = zone ?? setting
+            return MembershipChange.correcting(zones, in: configuration)
+        }
         guard case .unchanged = outcome else { return outcome }
         let problem = MemberText.problem(of: id, recordedIn: configuration.zone(of: id) ?? "", setTo: setting)
         return .refused(RaftError(.invalidConfiguration, problem))
