@@ -100,7 +100,7 @@ struct SnapshotRestore<Server: ServerData>: ParsableCommand {
         else { return }
         throw Failure(
             .refused,
-            "\(backup.name) is a backup of a drill, so --supersede would not stop the original cluster. Nothing was written. Add --supersede-generation with the original's id, which `raft status` or `raft snapshot inspect` of its backup shows. If it is gone for good, give \(String(source, radix: 16))"
+            "\(backup.name) is a backup of a drill, so --supersede would not stop the original cluster. Nothing was written. Add --supersede-generation with the original's id, which `raft status` or `raft snapshot inspect` of its backup shows. Or stop the original for good, and give \(String(source, radix: 16))"
         )
     }
 
