@@ -176,7 +176,10 @@ struct RevocationTests {
             #expect(ending.code == (variable == "RAFT_CONTEXT" ? 4 : 2), "\(ending.errors)")
         }
         #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
+        let verify = "$RAFT cert verify thief.crt --cluster test --purpose admin"
+        #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 0)
         try await cluster.require("cert", "revoke", "thief.crt")
+        #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 1, "crl.pem is beside ca.pem")
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))
         let serial = try CertificateInfo.inspect(cluster.file("client-bob.pem")).serial
         for bob in ["client-bob.pem", "--serial=\(serial)"] {

@@ -90,8 +90,10 @@ package struct ClusterContext: Codable, Hashable {
     /// The lists that `raft cert revoke` has written beside the CA file, so that no revoked node is trusted.
     package static func revocations(beside ca: String) throws(RaftError) -> [UInt8] {
         let path = URL(fileURLWithPath: ca).deletingLastPathComponent().appendingPathComponent("crl.pem").path
-        let size = (try? FileManager.default.attributesOfItem(atPath: path))?[.size] as? UInt64 ?? 0
-        guard (1...1 << 20).contains(size), access(path, R_OK) == 0 else { return [] }
+        var status = stat()
+        guard stat(path, &status) == 0, (1...1 << 20).contains(status.st_size), access(path, R_OK) == 0 else {
+            return []
+        }
         return try OfflineRevocations.pem(ofListFile: path)
     }
 
