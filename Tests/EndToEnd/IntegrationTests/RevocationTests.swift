@@ -189,6 +189,28 @@ struct RevocationTests {
         try await cluster.shell("cat thief.crt client-bob.pem >two.crt")
         let two = try await cluster.run("cert", "revoke", "two.crt")
         #expect(two.code == 1 && two.errors.contains("has a second certificate"), "\(two.errors)")
+        try await cluster.shell("$RAFT cert issue --cluster test --role client --name eve && rm -r .issued")
+        let named = try await cluster.run("cert", "revoke", "--name", "client/eve", "--timeout", "60s")
+        #expect(named.code == 5 && named.errors.contains("no complete record"), "\(named.errors)")
+    }
+
+    @Test("A revocation that reaches only a drill, or only a node that waits to join, does not end with 0")
+    func otherAudience() async throws {
+        let cluster = try await ServedCluster(2)
+        try await cluster.shell("$RAFT cert issue --cluster test --role client --name eve")
+        try await cluster.bootstrap([1])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.require("snapshot", "save", "backup", "--context", "only-1.json")
+        try await cluster.shell(
+            "$RAFT snapshot restore backup --drill --id 2 --cluster test --data drill --members \(cluster.list([2]))")
+        for (data, options, audience) in [("drill", [], "of a drill"), ("empty", ["--join"], "no cluster yet")] {
+            try await cluster.start(2, data: data, options: options)
+            try await eventually("node 2 alone has the list") {
+                let ending = try await cluster.run("cert", "revoke", "client-eve.pem", "--context", "only-2.json")
+                return ending.code == 4 && ending.errors.contains(audience)
+            }
+            try await cluster.stop(2)
+        }
     }
 
     @Test("The leader refuses a revoked client whose node has not heard of the revocation")

@@ -6,10 +6,10 @@ internal import RaftPlatform
 extension CertRevoke {
     /// Refuses a revocation that would shut out this administrator, or members that the cluster needs.
     ///
-    /// - Returns: the endpoints that must get the list, or why no member answers.
+    /// - Returns: the members that must get the list, or why no member answers.
     func checkCluster(_ options: ClientOptions, _ folder: AuthorityFolder, _ chosen: [AuthorityFolder.Issued])
         async throws
-        -> Result<[String], Failure>
+        -> Result<CertificateSurvey, Failure>
     {
         let context: ClusterContext
         let own: [CertificateID]
@@ -67,7 +67,7 @@ extension CertRevoke {
                 "\(crl) has an earlier revocation that also shuts out \(besides.sorted().named); if that was not meant, install new certificates there"
             )
         }
-        return .success(survey.endpoints)
+        return .success(survey)
     }
 
     private func checkStopping(_ ids: Set<NodeID>, _ options: ClientOptions) async throws {

@@ -19,7 +19,7 @@ struct CertRevoke: AsyncParsableCommand {
               2 wrong usage
               3 there is no certificate of that holder
               4 some members did not answer; if none did, or there is no context, the list is only written: run it again
-              5 it is unknown whether a member has the list, or whether a serial is of this authority
+              5 it is unknown whether a member has the list, a serial is of this authority, or a name has more certificates
               6 not authorised
               7 the list is written, but the result could not be printed
             """)
@@ -82,7 +82,6 @@ struct CertRevoke: AsyncParsableCommand {
 
     private func revoke(_ options: ClientOptions) async throws {
         let folder = try BundleCommand.local { try AuthorityFolder(certificate: ca ?? "ca.pem", key: caKey) }
-        warnOfIncompleteRecord(in: folder)
         let chosen = try BundleCommand.local { try choose(in: folder) }
         let recorded = serial.isEmpty ? [] : folder.issued().filter { serial.contains($0.info.serial) }
         let uncertain = serial.filter { !recorded.map(\.info.serial).contains($0) }
@@ -90,9 +89,10 @@ struct CertRevoke: AsyncParsableCommand {
         if context == nil, chosen.isEmpty, serial.isEmpty, try hasNoList(folder.authority) {
             return try writeList(revoking: [], in: folder)
         }
-        let endpoints = try await checkCluster(options, folder, chosen)
+        let survey = try await checkCluster(options, folder, chosen)
         try writeList(revoking: chosen, in: folder)
-        if case .failure = endpoints { warnOfUncheckedMembers(chosen) }
+        if case .failure = survey { warnOfUncheckedMembers(chosen) }
+        let endpoints = survey.map(\.endpoints)
         var unconfirmed: (any Error)?
         do { try await send(to: endpoints, options, of: folder.authority, uncertainSerials: uncertain) } catch {
             unconfirmed = error
@@ -101,6 +101,13 @@ struct CertRevoke: AsyncParsableCommand {
         try checkOtherAuthorities(in: folder, holders: name + chosen.map(\.holder))
         if let unconfirmed { throw unconfirmed }
         try checkHolders(chosen + recorded, areOf: options.loadContext().cluster)
+        if let doubt = try survey.get().doubt {
+            throw Failure(
+                .unavailable,
+                "only \(doubt) have the list, so revoked keys may still work; send it to the cluster with `raft cert revoke --context FILE`"
+            )
+        }
+        try checkRecordIsComplete(in: folder)
         // With --ca, the operator has said which authority is meant, and no member knows better.
         guard !uncertain.isEmpty, ca == nil else { return }
         throw Failure(
@@ -216,11 +223,12 @@ struct CertRevoke: AsyncParsableCommand {
         )
     }
 
-    /// Scripts of earlier releases revoke names in such folders, so doubt alone must not fail the command.
-    private func warnOfIncompleteRecord(in folder: AuthorityFolder) {
+    /// Without the record, a name may stand for more certificates than were found.
+    private func checkRecordIsComplete(in folder: AuthorityFolder) throws(Failure) {
         guard !name.isEmpty, !earlier, !folder.isRecordComplete else { return }
-        Console.error(
-            "\(folder.path) has no complete record of what this authority has signed. A certificate of \(name.joined(separator: " or ")) stays valid if it is not in that folder, and comes from a release before 0.8.0 or from another tool; revoke it by its file, or by the --serial in the audit log"
+        throw Failure(
+            .unknown,
+            "the certificates above are revoked, but \(folder.path) has no complete record in .issued: it was copied without that, or the authority is from before 0.8.0 or from another tool. Any other certificate of \(name.joined(separator: " or ")) stays valid; revoke it by its file, or by the --serial in the audit log"
         )
     }
 

@@ -6,6 +6,8 @@ struct CertificateSurvey {
     var members: Set<NodeID>
     /// The certificates of the members that have answered.
     var certificates: [NodeID: MemberStatus.Certificates] = [:]
+    /// Why those that have answered are not the cluster that serves; nil if they are.
+    var doubt: String?
 
     /// Returns the members that a revocation shuts out, or may shut out.
     ///
@@ -34,6 +36,7 @@ extension CertificateSurvey {
     private init(_ table: GroupTable) {
         self.init(endpoints: table.hosts.map(\.endpoint), members: Set(table.rows.flatMap(\.replica.voters)))
         for list in table.lists { certificates[list.host] = list.certificates }
+        doubt = Self.doubt(aboutGenerations: table.lists.map { $0.safeguards?.generation })
     }
 
     private init(_ cluster: ClusterStatus) {
@@ -42,5 +45,12 @@ extension CertificateSurvey {
         self.init(
             endpoints: cluster.nodes.map { $0.answeredAt ?? $0.address }, members: Set(newest?.members.map(\.id) ?? []))
         for answer in answers { certificates[answer.id] = answer.certificates }
+        doubt = Self.doubt(aboutGenerations: answers.map { $0.safeguards?.generation })
+        if members.isEmpty { doubt = "nodes that belong to no cluster yet" }
+    }
+
+    private static func doubt(aboutGenerations generations: [UInt64?]) -> String? {
+        let known = generations.compactMap(\.self)
+        return !known.isEmpty && known.allSatisfy(Succession.isDrill) ? "the members of a drill" : nil
     }
 }
