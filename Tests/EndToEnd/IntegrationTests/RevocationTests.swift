@@ -176,7 +176,7 @@ struct RevocationTests {
             #expect(ending.code == (variable == "RAFT_CONTEXT" ? 4 : 2), "\(ending.errors)")
         }
         #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
-        let verify = "$RAFT cert verify thief.crt --cluster test --purpose admin"
+        let verify = "$RAFT cert verify thief.crt --cluster test"
         #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 0)
         try await cluster.require("cert", "revoke", "thief.crt")
         #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 1, "crl.pem is beside ca.pem")

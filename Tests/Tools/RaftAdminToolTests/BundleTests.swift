@@ -461,6 +461,21 @@ struct BundleTests {
         #expect(try bundle("a").files["node.pem"] == text("prod/peer-1.pem"))
     }
 
+    @Test("A running node does not get a new authority together with its first rules")
+    func firstRules() throws {
+        try install("a", .bootstrap)
+        let before = try text("etc/raft/ca.pem")
+        try write("prod/ca.pem", try text("prod/ca.pem") + CertificateAuthority(name: "shop").certificatePEM())
+        try write("prod/identities.txt", "cn=shop authority=shop role=client name=shop\n")
+        _ = try folder.update(settings: [], renewingFor: nil)
+        try FileManager.default.createDirectory(atPath: directory.file("run/raft"), withIntermediateDirectories: true)
+        #expect(refusal { try install("a", replacing: true) }.contains("systemctl stop raft"))
+        #expect(try text("etc/raft/ca.pem") == before)
+        try FileManager.default.removeItem(atPath: directory.file("run/raft"))
+        try install("a", replacing: true)
+        #expect(try text("etc/raft/ca.pem") != before)
+    }
+
     @Test("Members with their own authority get a second pair, their revocations, and the files of the rules")
     func membersAuthority() async throws {
         let shop = BundleFolder(path: directory.file("shop"))

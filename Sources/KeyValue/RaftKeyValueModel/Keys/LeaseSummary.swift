@@ -1,6 +1,6 @@
 /// A lease.
 public struct LeaseSummary: Hashable, Sendable {
-    /// The id of the lease: the revision at which it was created, unless a client has chosen it.
+    /// The id of the lease: random, unless a client has chosen it.
     public var id: UInt64
     /// The time in milliseconds after which the lease expires unless it is kept alive.
     public var milliseconds: UInt64

@@ -87,6 +87,15 @@ struct Installation {
             if isNew || (start != nil && !hasData) { try path.checkIsWritable(by: service, under: root) }
         }
 
+        // A running node loads a new authority at once, but reads its first rules only when it starts.
+        let isRunning = access(root + ServiceSandbox.runtimeFolder, F_OK) == 0
+        if isRunning, before["RAFT_IDENTITIES"] == nil, variables["RAFT_IDENTITIES"] != nil, try !trusts(bundle) {
+            throw Failure(
+                .refused,
+                "the bundle brings another CA file and the first identities file, without which a new authority could issue administrators; run `systemctl stop raft`, install it again, and start the node"
+            )
+        }
+
         let unitBefore = try PlainFile.optionalText(root + ServiceUnit.path)
         if !isKept {
             try write(bundle, keysFor: service, replacing: replacing)
