@@ -279,7 +279,8 @@ final class NodeHandle: PeerReceiver, Sendable {
                 // The removal is not committed yet and may be undone. A leader that is removing itself leads until it
                 // is committed, and may need new connections for that (dissertation §4.2.2). Accept only the
                 // incarnation that was the member.
-                if let known = peers.incarnation(of: hello.node), known != hello.incarnation {
+                let member = configuration.removed.last { $0.id == hello.node }?.incarnation
+                if let known = member ?? peers.incarnation(of: hello.node), known != hello.incarnation {
                     return Self.otherIncarnation(hello, than: known)
                 }
                 return .accepted

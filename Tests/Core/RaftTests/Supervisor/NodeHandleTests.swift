@@ -301,4 +301,17 @@ struct NodeHandleTests {
         #expect(handle.address(of: 4) == "node-4" && handle.address(of: 2) == nil)
         #expect(handle.hello.configuration == LogID(6, 2) && handle.status.configurationID == LogID(6, 2))
     }
+
+    @Test("A member that was once replaced is admitted while its removal is not committed")
+    func removalOfReplaced() throws {
+        let peers = MemoryPeerMemory()
+        try peers.remember(Incarnation(rawValue: 4), of: 3)
+        let handle = handle(peers)
+        var status = handle.status
+        status.configuration = try ClusterConfiguration(
+            voterSets: [[1, 2]], members: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:1")],
+            removed: [4, 5].map { .init(id: 3, incarnation: Incarnation(rawValue: $0)) })
+        handle.publish(status, configurationID: LogID(9, 2), clusterGenerationID: 11)
+        #expect(handle.admit(hello(3)) == .accepted)
+    }
 }
