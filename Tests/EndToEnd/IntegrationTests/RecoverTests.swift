@@ -89,6 +89,24 @@ struct RecoverTests {
         }
     }
 
+    @Test("A member that the survivor knows to be revoked does not hold up a recovery")
+    func revoked() async throws {
+        let cluster = try await ServedCluster(2)
+        try await cluster.bootstrap([1, 2])
+        try await cluster.putUntilDone("a", "1")
+        try await cluster.stop(2)
+        _ = try await cluster.run("cert", "revoke", "peer-2.pem", "--force", "--context", ".")
+        try await eventually("node 1 has stored the list") {
+            FileManager.default.fileExists(atPath: cluster.file("data-1/revocations"))
+        }
+        try await cluster.stop(1)
+        try await cluster.start(2, data: "data-2")
+        let plan = try await RaftProgram.shell(
+            "RAFT_CERT=peer-1.pem RAFT_KEY=peer-1-key.pem RAFT_CA=ca.pem $RAFT recover plan --data data-1",
+            in: cluster.directory.path)
+        #expect(plan.code == 0, "\(plan.errors)")
+    }
+
     @Test("A recovery is refused beside a leader or a newer log, and counts a member that hangs as lost")
     func asks() async throws {
         let cluster = try await ServedCluster(3)

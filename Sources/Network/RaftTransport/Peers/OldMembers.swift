@@ -86,6 +86,8 @@ package struct OldMembers: Sendable {
         let isSilent = [.unavailable, .deadlineExceeded, .cancelled].contains(failure.code)
         let isRevoked = failure.isRevocation && !failure.isOwnRevocation
         guard !isSilent, !isRevoked else { return nil }
-        return OldMember(id, end: .unknown(because: "runs, but cannot be asked (\(failure.message))"))
+        var member = OldMember(id, end: .unknown(because: "runs, but cannot be asked (\(failure.message))"))
+        member.refusesQuestion = true
+        return member
     }
 }

@@ -81,14 +81,14 @@ struct RecoverOptions: ParsableArguments {
     private func ask(for survivor: Survivor, isKeyValue: Bool) async throws(Failure) -> [OldMember]? {
         let members = OldMembers(of: survivor, on: MultiThreadedEventLoopGroup.singleton)
         do throws(RaftError) {
-            return await members.ask(try SurvivorCertificates().load(for: survivor.cluster))
+            return await members.ask(try SurvivorCertificates().load(for: survivor.cluster, in: data))
         } catch {
             guard isKeyValue else { return nil }
             let listening = await members.listening()
             guard !listening.isEmpty else { return [] }
             throw Failure(
                 .refused,
-                "recovery refused: the nodes \(listening) may still run, and cannot be asked: \(error.message). Set RAFT_CERT, RAFT_KEY and RAFT_CA to the files of node \(survivor.node), as for `raft serve`"
+                "recovery refused: the nodes \(listening) may still run, and cannot be asked: \(error.message). Set RAFT_CERT, RAFT_KEY and RAFT_CA to the files of node \(survivor.node), as for `raft serve`, and also RAFT_PEER_CERT, RAFT_PEER_KEY, RAFT_PEER_CA and RAFT_IDENTITIES if it has those"
             )
         }
     }

@@ -24,6 +24,8 @@ package struct OldMember: Hashable, Sendable {
     /// Whether it leads, or has heard a leader within the election timeout.
     package var hasLeader = false
     package var defect: Defect?
+    /// Whether it runs, but refuses the connection or the question. It may well have a leader.
+    package var refusesQuestion = false
 
     package init(_ node: NodeID, end: LogEnd) {
         self.node = node

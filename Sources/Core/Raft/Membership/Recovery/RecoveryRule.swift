@@ -37,7 +37,12 @@ package struct RecoveryRule: Hashable, Sendable {
         let members = others.filter { !isIrrelevant($0) }
         if let led = members.first(where: \.hasLeader) {
             throw refusal(
-                "\(name(led.node)) answers, and \(cluster) has a leader. Start \(name(node)) as usual, or replace it. If the majority was lost just now, repeat this; to give up the members that run, stop them first"
+                "\(name(led.node)) answers, and \(cluster) has a leader. Start \(name(node)) as usual, or replace it. If the majority was lost just now, repeat this; to give up the members that run, stop them first\(group == nil ? ", or revoke their certificates" : "")"
+            )
+        }
+        if let unasked = members.first(where: \.refusesQuestion), case .unknown(let reason) = unasked.end {
+            throw refusal(
+                "\(name(unasked.node)) \(reason), so \(cluster) may be healthy. Use the certificates with which \(name(node)) calls the members, including RAFT_PEER_CERT, RAFT_PEER_KEY and RAFT_PEER_CA. To give \(name(unasked.node)) up, stop it, block its address, or revoke its certificate"
             )
         }
         if let foreign = members.first(where: isForeign) {

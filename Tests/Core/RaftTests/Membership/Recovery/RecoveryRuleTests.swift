@@ -76,7 +76,14 @@ struct RecoveryRuleTests {
         #expect(try refusalBesideIt().isEmpty)
     }
 
-    @Test("A member that cannot be asked needs an accepted loss, or its directory")
+    @Test("A member that runs and refuses the question refuses the recovery, even if a loss is accepted")
+    func unasked() throws {
+        var other = OldMember(2, end: .unknown(because: "runs, but cannot be asked"))
+        other.refusesQuestion = true
+        #expect(refusal(try rule([other]), acceptsLoss: true).contains("may be healthy"))
+    }
+
+    @Test("A member that waits to rejoin needs an accepted loss, or its directory")
     func unknown() throws {
         let unknown = OldMember(2, end: OldMember.rejoining)
         #expect(refusal(try rule([unknown])).contains("--accept-loss"))
