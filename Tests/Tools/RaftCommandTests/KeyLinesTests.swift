@@ -118,4 +118,12 @@ struct KeyLinesTests {
         #expect(
             failure?.message == "a line of standard input has more than 100000 bytes, too many for a key and its value")
     }
+
+    @Test("The rounded id of a living lease is refused, and does not count as ended")
+    func roundedLease() {
+        let (exact, rounded): (UInt64, UInt64) = (742_991_645_679_668_741, 742_991_645_679_668_700)
+        #expect(LineImport.mayBeRounded(rounded) && !LineImport.mayBeRounded(exact))
+        #expect(throws: Failure.self) { try LineImport.check(rounded, isNoneOf: [7, exact]) }
+        #expect(throws: Never.self) { try LineImport.check(rounded, isNoneOf: [7]) }
+    }
 }

@@ -64,9 +64,25 @@ struct LineImport {
         }
     }
 
+    /// jq 1.6 prints at most 17 digits of a number, and zeros for the rest.
+    static func mayBeRounded(_ lease: UInt64) -> Bool { lease > 1 << 53 && lease % 10 == 0 }
+
+    /// Refuses an id that is a rounded form of a living lease. Its keys would pass for expired.
+    static func check(_ lease: UInt64, isNoneOf living: [UInt64]) throws(Failure) {
+        guard let meant = living.first(where: { Double($0) == Double(lease) }) else { return }
+        throw Failure(
+            .refused,
+            "lease \(lease) does not exist, but is how jq 1.6 rounds lease \(meant); use jq 1.7 or newer, and import the same lines again"
+        )
+    }
+
     private mutating func withoutEnded(_ puts: [Put]) async throws -> [Put] {
         for lease in puts.compactMap(\.lease) where leases[lease] == nil {
-            leases[lease] = try await client.leaseStatus(lease) != nil
+            let exists = try await client.leaseStatus(lease) != nil
+            if !exists, Self.mayBeRounded(lease) {
+                try Self.check(lease, isNoneOf: try await client.leases().map(\.id))
+            }
+            leases[lease] = exists
         }
         let kept = puts.filter { $0.lease.flatMap { leases[$0] } ?? true }
         endedCount += puts.count - kept.count
