@@ -462,8 +462,14 @@ extension NodeHandle {
     }
 
     /// Only a member with data counts. Witnesses and removed members are trusted less, and no recovery begins with them.
+    /// A node that was restored alone has forgotten the other members, so it believes a stranger.
     func meet(_ peer: NodeID, of other: ClusterGeneration) {
-        let isTrusted = published.withLock { !$0.hasEnded && $0.configuration?.member(peer)?.isWitness == false }
+        let isTrusted = published.withLock { own in
+            guard !own.hasEnded, let configuration = own.configuration else { return false }
+            if let member = configuration.member(peer) { return !member.isWitness }
+            return configuration.members.count == 1 && configuration.followsRecovery(at: own.hello.configuration)
+                && !configuration.removed.contains { $0.id == peer }
+        }
         if isTrusted, other.supersedes(generation) { successors(peer) }
     }
 }

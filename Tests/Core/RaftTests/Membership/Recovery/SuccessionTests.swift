@@ -147,6 +147,23 @@ struct SuccessionTests {
         #expect(met.withLock { $0 } == [2])
     }
 
+    @Test(
+        "A node that was restored alone believes a stranger, and one that was bootstrapped alone does not",
+        arguments: [false, true])
+    func meetingAlone(isRestored: Bool) throws {
+        let handle = NodeHandle(
+            settings: Configuration(id: 1, cluster: "test"), mailbox: MessageQueue(loop: OfflineLoop()),
+            peers: MemoryPeerMemory())
+        var status = handle.status
+        status.configuration = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1")])
+        let start = LogID(term: 1, index: LogIndex(isRestored ? IndexGap.minimum + 1 : 1))
+        handle.publish(status, configurationID: start, clusterGenerationID: 5)
+        let met = Locked<[NodeID]>([])
+        handle.successors.set { peer in met.withLock { $0.append(peer) } }
+        handle.meet(2, of: ClusterGeneration(id: 6, superseded: [5]))
+        #expect(met.withLock { $0 } == (isRestored ? [2] : []))
+    }
+
     @Test("Removed members do not displace the records of the generation")
     func kept() {
         let gone = (10..<20).map { ClusterConfiguration.Removed(id: NodeID($0), incarnation: nil) }
