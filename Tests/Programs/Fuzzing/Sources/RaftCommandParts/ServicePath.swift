@@ -1,0 +1,1 @@
+../../../../../Sources/Tools/RaftAdminTool/Installed/ServicePath.swift
