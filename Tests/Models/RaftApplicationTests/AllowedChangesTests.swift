@@ -65,7 +65,7 @@ private enum SecondStore: ActorService {
             basket.amounts.append(amount)
             basket.note = giftNote
             if context.version >= 2 { context.send(Take(), to: "tea") }
-            return Receipt(count: basket.amounts.count, cents: basket.cents ?? 0)
+            return Receipt(count: basket.amounts.count, cents: basket.cents)
         }
     }
 

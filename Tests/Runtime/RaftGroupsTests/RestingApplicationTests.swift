@@ -224,10 +224,8 @@ struct RestingApplicationTests {
         #expect(status.differingMembers == [] && status.isResting)
     }
 
-    @Test(
-        "Of three states the leader's wins, one member at a time, also if the leader is lost meanwhile",
-        arguments: [false, true])
-    func tie(losesLeader: Bool) throws {
+    @Test("Of three states the leader's wins, the others set theirs aside, and writes stop")
+    func tie() throws {
         let lab = try BellLab(ringCounts: [1, 2, 3])
         let isDecided = (0..<30).contains { _ in
             lab.node(1)?.propose(.init(seconds: 999), for: nil, options: .init(forwarding: .toLeader())) { _ in }
@@ -235,16 +233,10 @@ struct RestingApplicationTests {
         }
         try #require(isDecided)
         let leader = try lab.leader().raft.status.id
-        let third = try #require(Set<NodeID>([1, 2, 3]).subtracting(lab.outvoted + [leader]).first)
-        if losesLeader { lab.wires.dark.insert(leader) }
-        let hasLostMajority = lab.pass(20) { lab.outvoted.count > 1 }
-        #expect(!hasLostMajority && lab.outvoted.isEmpty)
-
-        lab.wires.dark.remove(leader)
-        for _ in 0..<3 { _ = try lab.set(seconds: 999) }
-        #expect(Set(lab.ringCounts) == [(losesLeader ? third : leader).rawValue])
+        lab.pass(20)
+        #expect(lab.outvoted.isEmpty && Set(lab.ringCounts) == [leader.rawValue])
         #expect(lab.lines.withLock { $0.count { $0.contains("is set aside in") } } == 2)
-        #expect(try lab.leader().raft.status.isResting)
+        #expect(try lab.leader().raft.status.writeStop?.contains("state.ringCount") == true)
     }
 }
 

@@ -24,8 +24,7 @@ package enum OfflineReplay {
         }
         let passed = try PassedEntries.find(in: scanned ?? log, recovery, maximumBytes: settings.maximumApplyBytes)
         var settings = settings
-        // The operator has chosen this replay, and the new generation seals anew.
-        settings.comparesCodableStates = false
+        settings.environment.isRecovery = true
         // The ledger has the promises of the replica, which lives on if this fails.
         for trap in settings.environment.traps.take()?.held ?? [] where trap.cluster == settings.cluster {
             guard let place = trap.place, place.incarnation == recovery.log.incarnation, place.standing != .passed,

@@ -88,7 +88,8 @@ struct FollowerRules: RoleRules {
 
     /// Obeys the request only from the leader of the current term, and only if this log matches the leader's (R35).
     func timeoutNow(_ request: TimeoutNowRequest, _ state: borrowing NodeState) -> Transition {
-        guard state.mayLead, !state.isRebuilding, request.term == state.currentTerm, request.leader == state.leader,
+        guard state.mayLead, !state.isRebuilding || state.hasAcceptance, request.term == state.currentTerm,
+            request.leader == state.leader,
             state.log.term(at: request.lastLog.index) == request.lastLog.term
         else {
             state.settings.reached(.timeoutNowIgnored)

@@ -101,7 +101,7 @@ struct ReplayChecker {
         let settings = applier.settings
         // There is no earlier program to go back to. The node runs, so that it can get the state of another member.
         if isSameProgram {
-            if settings.comparesCodableStates { applier.gate.close(for: .inReplay(finding), telling: applier.node) }
+            if settings.sealsAnswers { applier.gate.close(for: .inReplay(finding), telling: applier.node) }
             return "\(finding). \(sameProgramAdvice)"
         }
         if settings.acceptsChangedReplay || !settings.comparesCodableStates { return finding }
@@ -122,7 +122,7 @@ struct ReplayChecker {
         guard let builder = applier.builder else { return }
         // Only an independent copy gets here.
         nonisolated(unsafe) let copy: any StateMachine = applier.machine
-        let isReplicated = applier.settings.comparesCodableStates
+        let isReplicated = applier.settings.sealsAnswers
         builder.betweenBuilds {
             [check, traps = applier.traps, logger = applier.logger, gate = applier.gate, node = applier.node] in
             guard !builder.hasStopped, let state = try? traps.runOnState(.savingState, { check.fingerprint(copy) })

@@ -146,7 +146,9 @@ extension ByteReader {
 
 extension Configuration {
     /// Whether the state that answered wins. Otherwise only a majority of digests decides.
-    var sealsAnswers: Bool { comparesCodableStates && !environment.trustsMajority && !environment.isWitness }
+    var sealsAnswers: Bool {
+        comparesCodableStates && !environment.trustsMajority && !environment.isWitness && !environment.isRecovery
+    }
 
     /// Tells programs apart. All builds of the key-value server compute the same, so they count as one.
     var build: UInt64 {

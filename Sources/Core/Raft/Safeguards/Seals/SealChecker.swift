@@ -1,7 +1,8 @@
 /// The part of an ``Applier`` that makes the seals of a leader, and compares this replica with those in the log.
 final class SealChecker {
     /// False if this replica abstains. As a leader it then writes empty seals, so that the others can purge.
-    let isChecking: Bool
+    private let isChecking: Bool
+    private let readsNotes: Bool
     private let build: UInt64
     private var ledger = SealLedger()
     /// The end of the last seal that was applied.
@@ -14,7 +15,8 @@ final class SealChecker {
     private var reported: SealStanding?
 
     init(_ settings: Configuration, hasCodec: Bool) {
-        isChecking = settings.sealsAnswers && hasCodec
+        readsNotes = settings.sealsAnswers
+        isChecking = readsNotes && hasCodec
         build = settings.build
     }
 
@@ -42,7 +44,7 @@ final class SealChecker {
     }
 
     func restore(_ bytes: [UInt8], through last: LogIndex, in applier: isolated some ApplierContext) throws(RaftError) {
-        ledger = try SealLedger(decoding: applier.settings.sealsAnswers ? bytes : [], through: last)
+        ledger = try SealLedger(decoding: readsNotes ? bytes : [], through: last)
         if !isChecking { ledger.forget(through: last) }
         acceptedThrough = 0
         report(to: applier.node)
@@ -65,7 +67,7 @@ final class SealChecker {
 
     /// Reads the notes of a run that was just applied, and closes the replica if it differs.
     func readNotes(in entries: [EntryBatch], of applier: isolated some ApplierContext) {
-        guard applier.settings.sealsAnswers else { return }
+        guard readsNotes else { return }
         for batch in entries where batch.mayHoldBlanks {
             for position in 0..<batch.count where batch.kind(at: position) == .blank {
                 let entry = batch[position]

@@ -45,7 +45,7 @@ struct DifferingStateTests {
         #expect(desk.rules.transfer?.cause == .outranked(.health, .differs))
     }
 
-    @Test("A digest that the program has not written only reports a member", arguments: [1, 2] as [NodeID])
+    @Test("The same holds for a digest that the program has not written", arguments: [1, 2] as [NodeID])
     func coded(differing: NodeID) throws {
         let desk = try leader([:])
         for member in [1, 2, 3] as [NodeID] {
@@ -53,10 +53,10 @@ struct DifferingStateTests {
             digest.scope = 5
             desk.step([member == 1 ? .digested(digest) : Places.beats(member, desk, saying: { $0.digest = digest })])
         }
-        Places.stall(.ms(500), desk, beating: [2, 3])
-        #expect(desk.rules.transfer == nil && Places.status(desk).differingMembers == [differing])
-        desk.step([.transfer(to: 2, Caller().completion)])
-        #expect(desk.rules.transfer?.target == 2)
+        Places.stall(.ms(100), desk, beating: [2, 3])
+        #expect(Places.status(desk).differingMembers == [differing])
+        #expect(
+            desk.rules.isOutvoted(differing, desk.state) == true && (desk.rules.transfer != nil) == (differing == 1))
     }
 
     @Test("Without a largest group the leader stays, and the operator may choose any successor")

@@ -78,9 +78,6 @@ extension LeaderRules {
                 "no version rises while the states of members differ, so that the earlier build can come back; see `raft status`"
             )
         }
-        guard !hasUncheckedSeals(configuration, state) else {
-            return RaftError(.unavailable, "the new leader is still applying its log; try again soon")
-        }
         func lack(of versions: SupportedVersions, isWitness: Bool) -> String? {
             if versions.cluster < wanted.version { return "can read version \(versions.cluster)" }
             guard versions.application < wanted.applicationVersion, !isWitness else { return nil }
@@ -104,7 +101,10 @@ extension LeaderRules {
         if !raisesCluster, let share, share.serviceVersion(outside: configuration) < wanted.applicationVersion {
             reasons.append("a host outside the group runs an earlier version, or has not said which")
         }
-        guard !reasons.isEmpty else { return nil }
+        guard !reasons.isEmpty else {
+            guard hasUncheckedSeals(configuration, state) else { return nil }
+            return RaftError(.unavailable, "the new leader is still applying its log; try again soon")
+        }
         let subject =
             raisesCluster ? "cluster version \(wanted.version)" : "version \(wanted.applicationVersion) of the program"
         return RaftError(
