@@ -67,6 +67,7 @@ package struct ServiceSimulation {
         case .traps: return [ProgramTrap.self, ProgramTrap.self, ProgramTrap.self]
         case .links: return [BrokenLinks.self, BrokenLinks.self, RollingRelease.self]
         case .mistakes: return (0..<3).map { _ in world.pick(ofMistakes) }
+        case .divergence: return [world.pick([StateSplit.self, StateSplit.self, TrapDuringRepair.self])]
         case .operations: return (0..<3).map { _ in world.pick(Self.ofOperations) }
         case .restores: return [RepeatedRestore.self]
         case .messages: return [world.pick(ofMessages), Restore.self] + last

@@ -83,6 +83,8 @@ package final class SimulatedNode: @unchecked Sendable {
     private var shown = (incarnation: Incarnation(rawValue: 0), index: LogIndex.zero)
     /// Set if the states are compared: how the state differs from the right one. It is 0 for none, and at every start.
     package var flaw: Locked<UInt64>?
+    /// Whether its program is deterministic, apart from a ``flaw``.
+    package var isProgramCorrect = false
 
     package struct Setting {
         var configuration: Configuration
@@ -512,6 +514,7 @@ package final class SimulatedNode: @unchecked Sendable {
         cutIfChangeEnds(status)
         checkJoining(status)
         checkFloor(status)
+        checkOpen(status)
         lease = status.leaseExpiry.map { ($0, status.currentTerm) }
         checker.look(at: status, isWriting: isWriting, pausedUntil: pausedUntil)
         let isVoteless =
@@ -535,6 +538,14 @@ package final class SimulatedNode: @unchecked Sendable {
                 "node \(id) serves the state after entry \(gate.lastApplied), and has served entry \(shown.index)")
         }
         shown.index = gate.lastApplied
+    }
+
+    /// Invariant S1: No member of a correct program is ever closed, and its writes never stop. A correct program may return the
+    /// keys of a dictionary, and request effects or send messages in the order of a set.
+    private func checkOpen(_ status: NodeStatus) {
+        guard isProgramCorrect, flaw == nil, let gate = node?.gate else { return }
+        guard let trouble = gate.isOutvoted ? gate.reason : status.writeStop else { return }
+        checker.fail("S1", "node \(id) runs a correct program, but \(trouble)")
     }
 
     /// See ``PeerHooks/takesBack``.

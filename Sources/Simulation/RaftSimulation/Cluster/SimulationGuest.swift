@@ -39,6 +39,7 @@ package struct NodeParts {
 /// The interface of a node that the simulation uses, independent of its state machine.
 package protocol RunningNode: AnyObject, Sendable {
     var status: NodeStatus { get }
+    var gate: ServingGate { get }
     func withStatus<Result>(_ look: (NodeStatus) -> Result) -> Result
     func withStatus(after version: inout UInt64, _ look: (NodeStatus) -> Void) -> Bool
     func start(completion: @escaping @Sendable (Result<Void, RaftError>) -> Void)

@@ -47,6 +47,7 @@ package final class Simulation {
         guard profile.name != .keyvalue || guest != nil else { throw MissingGuest(name: profile.name) }
         let clusterProfile = try profile.clusterProfile()
         cluster = try SimulatedCluster(seed: seed, profile: clusterProfile, guest: guest, onLine: onLine)
+        for node in cluster.nodes { node.isProgramCorrect = true }
         let scheduler = cluster.scheduler
         var random = cluster.unusedRandom
         workload = Workload(

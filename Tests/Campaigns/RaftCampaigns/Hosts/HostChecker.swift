@@ -56,6 +56,17 @@ package final class HostChecker {
             "a read of group \(group) on host \(host) saw a state after \(count) commands; \(least) were acknowledged")
     }
 
+    /// S1: no replica is closed, and no writes stop.
+    package func checkCorrectProgram<Machine, World>(on hosts: [SimulatedMachine<Machine, World>]) {
+        for host in hosts {
+            for (name, group) in host.groups {
+                let gate = group.node.gate
+                guard let trouble = gate.isOutvoted ? gate.reason : group.node.withStatus(\.writeStop) else { continue }
+                fail("S1", "group \(name) on host \(host.id) runs a correct program, but \(trouble)")
+            }
+        }
+    }
+
     /// Looks at all replicas.
     ///
     /// Invariant H2: A group has at most one leader in a term.

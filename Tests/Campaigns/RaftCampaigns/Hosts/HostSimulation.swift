@@ -96,6 +96,7 @@ package final class HostSimulation: HostSurroundings, @unchecked Sendable {
 
     func watch() {
         checker.look(at: hosts, in: self)
+        checker.checkCorrectProgram(on: hosts)
         wires.checkSilence()
         scheduler.schedule(after: 100_000_000, watch)
     }

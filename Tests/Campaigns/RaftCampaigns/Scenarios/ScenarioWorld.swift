@@ -51,6 +51,7 @@ final class ScenarioWorld: @unchecked Sendable {
         checker.fewestCopies = members.policy.durableZones
         checker.watchTime { [unowned scheduler] in scheduler.nanoseconds }
         for node in nodes {
+            node.isProgramCorrect = true
             tellChecker(about: node)
             let beginning = settings.beginnings[node.id]
             if settings.isReal(node.id) {

@@ -18,7 +18,9 @@ struct PassingFaults: Episode {
         try world.pass(milliseconds: 9000)
     }
 
-    func strike() {
+    /// Returns until when it may keep a leader from committing; nil for a routine event.
+    @discardableResult
+    func strike() -> Instant? {
         let host = world.pick(world.soundHosts)
         let other = world.pick(world.soundHosts)
         let group = world.pick(world.groups)
@@ -37,10 +39,15 @@ struct PassingFaults: Episode {
             world.scheduler.schedule(after: duration) { world.wires.cuts.subtract(cuts) }
         case .pause: if let lifetime = host.machine.lifetime { world.scheduler.pause(lifetime, nanoseconds: duration) }
         case .slowDisk: host.machine.hangDisk(nanoseconds: duration / 2)
-        case .transfer: world.leader(of: group)?.raft.leadership.transfer { _ in }
+        case .transfer:
+            world.leader(of: group)?.raft.leadership.transfer { _ in }
+            return nil
         case .move:
-            guard host.node(of: group) != nil, other.node(of: group) == nil else { return }
-            Disorder(world: world).move(group, from: host.id, to: other.id)
+            if host.node(of: group) != nil, other.node(of: group) == nil {
+                Disorder(world: world).move(group, from: host.id, to: other.id)
+            }
+            return nil
         }
+        return world.scheduler.now + .nanoseconds(fault == .kill ? 0 : duration)
     }
 }

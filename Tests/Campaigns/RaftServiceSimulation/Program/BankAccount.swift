@@ -72,7 +72,7 @@ struct BankAccount: ReplicatedActor, Equatable {
             orders = try decoder.container(keyedBy: CodingKeys.self).decode([Order].self, forKey: .orders)
         }
 
-        /// Returns the numbers of the transfers.
+        /// Returns the numbers of the transfers, as `Array(dictionary.keys)` would.
         func apply(to account: inout BankAccount, in context: inout BankAccount.Context) -> [Int] {
             let program = SimulatedBank.world?.program
             if program?.ignoresPayments == true { return orders.map(\.number) }
@@ -85,10 +85,9 @@ struct BankAccount: ReplicatedActor, Equatable {
                     account.debit(order)
                 }
             }
-            for order in program?.arrange(orders) ?? orders where order.kind != .delayed {
-                account.send(order, in: &context)
-            }
-            return orders.map(\.number)
+            let arranged = program?.arrange(orders) ?? orders
+            for order in arranged where order.kind != .delayed { account.send(order, in: &context) }
+            return arranged.map(\.number)
         }
     }
 

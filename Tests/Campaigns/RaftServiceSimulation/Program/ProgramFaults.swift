@@ -20,9 +20,10 @@ final class ProgramFaults {
 
     var trap: Trap?
     var commonBug: CommonBug?
-    /// Whether the logs have entries on which a new build would rightly refuse to start.
+    /// Whether the logs have entries on which a new build would rightly refuse to start, and a replica may rightly close.
     var replaysDifferently = false
     var drawsWronglyOn: NodeID?
+    var drawCount = 0
     /// The version whose migration traps.
     var faultyMigration: UInt32?
     /// The transfers of a ``trap`` that some host has applied without trapping.
@@ -61,11 +62,12 @@ final class ProgramFaults {
         if version == faultyMigration, world.runningHost == nil { world.currentHost?.trap() }
     }
 
-    func draw(from source: Raffle.Draw.Source) -> Int {
-        switch source {
-        case .clock: Int(world.random.next() % 1000)
-        case .build: world.currentHost?.build ?? 0
-        case .host: drawsWronglyOn != nil && world.runningHost?.id == drawsWronglyOn ? 1 : 0
+    func draw(_ draw: Raffle.Draw) -> Int {
+        guard let host = world.currentHost, host.build < draw.correctedBuild else { return 0 }
+        switch draw.source {
+        case .clock, .reference: return Int(world.random.next() % 1000)
+        case .build: return host.build
+        case .host: return host.id == drawsWronglyOn ? 1 : 0
         }
     }
 

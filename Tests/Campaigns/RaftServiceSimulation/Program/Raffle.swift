@@ -29,6 +29,8 @@ struct Raffle: ReplicatedActor, Equatable {
 
     var tickets: [Int] = []
     var pot = 0
+    /// The reply to each draw.
+    var draws: [Int: Int] = [:]
     var version: UInt32?
 
     mutating func fire(_ ticket: Int, in context: inout Context) { enter(ticket, version: context.version) }
@@ -67,7 +69,7 @@ struct Raffle: ReplicatedActor, Equatable {
         }
     }
 
-    /// It is not deterministic: the state, and the number and the receivers of its messages, differ between replicas.
+    /// It is not deterministic: the reply, the state, and the number and the receivers of its messages differ between replicas.
     struct Draw: ActorMessage {
         enum Source: Codable {
             /// As with `Date()`, each replay gives another result.
@@ -76,19 +78,27 @@ struct Raffle: ReplicatedActor, Equatable {
             case build
             /// As with a setting that `apply` reads, one host gives another result.
             case host
+            /// As with `UUID()` in a message, only the contents of the prizes differ. No seal shows that.
+            case reference
         }
 
         static let name = "draw"
+        let serial: Int
         let source: Source
+        /// From this build on it is deterministic.
+        let correctedBuild: Int
 
-        func apply(to raffle: inout Raffle, in context: inout Raffle.Context) {
-            let number = SimulatedBank.world?.program.draw(from: source) ?? 0
+        func apply(to raffle: inout Raffle, in context: inout Raffle.Context) -> Int {
+            let drawn = SimulatedBank.world?.program.draw(self) ?? 0
+            let number = source == .reference ? 3 : drawn
             let draw = context.random.next()
             raffle.pot += number
+            raffle.draws[serial] = number
             for rank in 0..<(number % 4) {
                 context.send(
-                    Prize(draw: draw, number: number), to: Raffle.allIDs[(number + 7 * rank) % Raffle.allIDs.count])
+                    Prize(draw: draw, number: drawn), to: Raffle.allIDs[(number + 7 * rank) % Raffle.allIDs.count])
             }
+            return number
         }
     }
 

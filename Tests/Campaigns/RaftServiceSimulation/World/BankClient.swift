@@ -87,7 +87,7 @@ final class BankClient: @unchecked Sendable {
             try await withKey
             ? account.send(message, key: "\(orders[0].number)", timeout: timeout)
             : account.send(message, timeout: timeout)
-        guard reply == orders.map(\.number) else {
+        guard reply.sorted() == orders.map(\.number).sorted() else {
             return world.fail("M7", "the payment of \(orders.map(\.number)) has got the reply to that of \(reply)")
         }
         for number in reply { world.ledger.acknowledge(number) }

@@ -58,16 +58,21 @@ struct Operator {
     /// both directions.
     func stop(_ host: ServiceHost, isOrderly: Bool) throws {
         let groups = world.groups.filter { host.node(of: $0)?.status.configuration?.isVoter(host.id) == true }
-        world.noteFault("the operator stops host \(host.id)")
-        host.startsAt = nil
-        if isOrderly { host.stop() } else { host.halt() }
-        try world.wait("H4") { host.machine.lifetime == nil ? nil : "host \(host.id) does not stop" }
+        try end(host, isOrderly: isOrderly)
         for group in groups {
             try world.wait("O1", within: .seconds(40)) {
                 try commits(group)
                     ? nil : "host \(host.id) was allowed to stop, but group \(group) commits nothing without it"
             }
         }
+    }
+
+    /// Stops a host, also if some group takes no writes.
+    func end(_ host: ServiceHost, isOrderly: Bool) throws {
+        world.noteFault("the operator stops host \(host.id)")
+        host.startsAt = nil
+        if isOrderly { host.stop() } else { host.halt() }
+        try world.wait("H4") { host.machine.lifetime == nil ? nil : "host \(host.id) does not stop" }
     }
 
     func commits(_ group: Int) throws -> Bool {

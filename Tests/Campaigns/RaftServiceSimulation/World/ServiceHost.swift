@@ -26,6 +26,7 @@ final class ServiceHost: @unchecked Sendable {
     var version: UInt32 = 0
     var features: Set<Kiosk.Feature> = []
     var holdsVersion = false
+    var acceptsChangedReplay = false
     /// Lower than the newest to play an earlier release of the library.
     var clusterVersion = ClusterVersion.newest
     /// It is not started before this time; for nil, not at all.
@@ -105,6 +106,7 @@ final class ServiceHost: @unchecked Sendable {
         var settings = ProcessSettings(.host, world.template)
         settings.node.id = id
         settings.node.applicationVersion = version
+        settings.node.acceptsChangedReplay = acceptsChangedReplay
         settings.node.raisesClusterVersion = !holdsVersion
         settings.node.environment.supportedVersion = clusterVersion
         settings.system = platform.system

@@ -201,7 +201,9 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         calls.checkSilence()
         if tickCount % 50 == 0 { silence.look() }
         placement.watchVoters()
-        checker.look(at: hosts.filter { !$0.isOfOldGeneration }.map(\.machine), in: self)
+        let machines = hosts.filter { !$0.isOfOldGeneration }.map(\.machine)
+        checker.look(at: machines, in: self)
+        if !program.replaysDifferently { checker.checkCorrectProgram(on: machines) }
         violation = violation ?? checker.violation
     }
 

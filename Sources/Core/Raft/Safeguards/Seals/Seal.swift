@@ -40,14 +40,14 @@ package struct Seal: Hashable, Sendable {
 
 /// The record that a group takes no writes, because too few of its members have the state that answered.
 package struct WriteStop: Hashable, Sendable {
-    enum End: Hashable, Sendable {
+    package enum End: Hashable, Sendable {
         /// When all members with data run one build other than this. Nil if they ran several.
         case otherBuild(than: UInt64?)
         /// When a quorum has the state that was accepted.
         case copy
     }
 
-    let end: End
+    package let end: End
     /// Which member differs, and where.
     let cause: String
 
