@@ -82,8 +82,10 @@ package final class ElectionChecker {
             // A node that was told about its removal does not campaign any more, whatever its own log says.
             if status.isRemoved { isVoter = false }
             defer {
-                // A node that should never lead, or that has no room for new entries, lets others campaign first.
-                let waits = configuration?.preference(of: status.id) == .never || status.logShortage != nil
+                // A node that should never lead, has no room for new entries, or is closed, lets others campaign first.
+                let waits =
+                    configuration?.preference(of: status.id) == .never || status.logShortage != nil
+                    || status.difference != nil
                 nextPatience = waits ? 3 : 1
                 patience = max(patience, nextPatience)
                 longestWait = max(longestWait, limits.maximumTimeout)
