@@ -37,6 +37,7 @@ struct SealPlan: CustomStringConvertible {
 
     var description: String {
         let program = hasEffects ? "an application" : "a machine"
-        return "\(profile.nodeCount) voters; \(profile.layout); \(program) that depends on \(mistake); \(faults)"
+        return
+            "\(profile.nodeCount) voters; \(profile.layout); \(program) that depends on \(mistake); \(faults.map { "\($0)" })"
     }
 }

@@ -24,6 +24,7 @@ package final class SealSimulation {
         callers = JobCallers(plan)
         world = try Simulation(seed: seed, profile: plan.profile, guest: callers, onLine: onLine)
         world.tally.sessions = nil
+        world.checker.mayCloseMembers = plan.mistake != .nothing
         for node in world.nodes { node.isProgramCorrect = plan.mistake == .nothing }
     }
 

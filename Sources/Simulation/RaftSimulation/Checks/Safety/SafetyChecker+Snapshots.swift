@@ -44,6 +44,12 @@ extension SafetyChecker {
     func snapshotSetAside(_ id: SnapshotID, on node: NodeID) {
         let last = snapshots[node]?.manifests.first { $0.id == id }?.last
         if damagedAtStart[node] == last { damagedAtStart[node] = nil }
+        // A member that closes drops a snapshot that may have the wrong state, and may later make one of the right state.
+        guard mayCloseMembers, let last, let manifests = snapshots[node]?.manifests else { return }
+        var kept = DurableSnapshots()
+        for manifest in manifests where manifest.id != id { kept.add(manifest) }
+        snapshots[node] = kept
+        builds[node]?[last.index] = nil
     }
 
     /// I20, I7: the last entry of a snapshot is committed.

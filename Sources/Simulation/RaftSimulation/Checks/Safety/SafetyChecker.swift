@@ -104,6 +104,8 @@ package final class SafetyChecker: @unchecked Sendable {
     /// I22: how many snapshots each node has made of each entry, and how often its files were damaged.
     var builds: [NodeID: [LogIndex: Int]] = [:]
     private(set) var rotCounts: [NodeID: Int] = [:]
+    /// Whether the program is not deterministic.
+    package var mayCloseMembers = false
     /// The nodes with damaged files.
     private var rotten: Set<NodeID> = []
     /// The last node that requested votes in each term.
