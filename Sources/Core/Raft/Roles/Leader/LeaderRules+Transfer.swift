@@ -162,7 +162,7 @@ extension LeaderRules {
         else { return }
         // The target's first report may have come after the transfer began. A stopping leader has no time to wait for it.
         guard !progress[at].applied.isBehind || state.isStopping || current.cause == .accepted,
-            !awaitsSeal(before: current, state, &effects)
+            !awaitsSeal(before: current.deadline, state, &effects)
         else { return }
         transfer?.isSent = true
         sendTimeoutNow(at, state, &effects)

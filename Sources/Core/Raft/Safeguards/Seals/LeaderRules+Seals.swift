@@ -49,7 +49,7 @@ extension LeaderRules {
     @inline(never)
     mutating func appendSeals(_ state: inout NodeState, _ effects: inout Effects) {
         // The successor that was asked to campaign would have a shorter log than this voter.
-        guard transfer?.isSent != true, membershipWork.stepDownDeadline == nil else { return }
+        guard transfer?.isSent != true, !membershipWork.hasRequestedElection else { return }
         for var seal in exchange(&sealing.waiting, with: []) {
             seal.isDuringStop = writeStop(state) != nil
             append(.seal(seal), &state, &effects)
@@ -62,15 +62,11 @@ extension LeaderRules {
 
     /// Whether a handover still waits for the seal of this leader's last answers. A leader that cannot apply them in half of the
     /// time goes all the same.
-    mutating func awaitsSeal(
-        before transfer: LeadershipTransfer, _ state: borrowing NodeState, _ effects: inout Effects
-    )
-        -> Bool
-    {
+    mutating func awaitsSeal(before deadline: Instant, _ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
         guard state.settings.sealsAnswers, state.membership.current?.policy.version ?? .first >= .seals,
             max(sealing.lastAnswering, state.seals.unsealedFrom ?? 0) > sealing.answeredThrough,
             state.repair == nil, state.logShortage == nil, !hasStalledDisk(state),
-            transfer.deadline - state.now > state.timing.electionTimeout.lowerBound / 2
+            deadline - state.now > state.timing.electionTimeout.lowerBound / 2
         else { return false }
         if state.lastApplied >= sealing.lastAnswering { askForSeal(reaching: 0, state, &effects) }
         return true

@@ -276,7 +276,7 @@ extension LeaderRules {
     }
 
     /// Begins to step down after the removal of this leader's vote is committed. It informs every member and accepts no
-    /// more proposals, so its log ends here.
+    /// more proposals, so only the seal of its last answers may follow.
     ///
     /// It then commits its whole log, so that every caller gets an answer, and tells the best voter that has the whole
     /// log to campaign. It repeats that with each heartbeat, because under load a single request often arrives while
@@ -296,7 +296,7 @@ extension LeaderRules {
     mutating func handLeadershipOn(_ state: borrowing NodeState, _ effects: inout Effects) {
         let last = state.log.last.index
         guard let stepDownDeadline = membershipWork.stepDownDeadline, membershipWork.successor == nil, transfer == nil,
-            state.commitIndex == last
+            state.commitIndex == last, !awaitsSeal(before: stepDownDeadline, state, &effects)
         else { return }
         let (now, timing) = (state.now, state.timing)
         let isPatient = stepDownDeadline - now > timing.electionTimeout.lowerBound - timing.heartbeatInterval
