@@ -151,9 +151,14 @@ extension LeaderRules {
         let voters = progress.filter { configuration.isVoter($0.peer) && copies.keepsData($0.peer) }
         let present = voters.filter { !copies.isSilent($0.peer) }
         guard !present.contains(where: { mayMatch($0, state) }) else { return }
+        // One that is behind this log never closes. With this build it would fail the same seal.
+        let purged = state.log.purged.index
+        let differingCount = present.count { peer in
+            peer.facts.isClosed || peer.nextIndex <= purged && peer.facts.state.build == state.build
+        }
         let isChangeDeclared =
             state.settings.acceptsChangedReplay && state.difference?.isFromOtherBuild == true
-            && present.count(where: \.facts.isClosed) == voters.count
+            && differingCount == voters.count
         if state.hasAcceptance || isChangeDeclared {
             let who = state.hasAcceptance ? "an operator" : "acceptsChangedReplay"
             let cause =
