@@ -45,19 +45,34 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         return leaders.max { $0.node.withStatus(\.currentTerm) < $1.node.withStatus(\.currentTerm) }
     }
 
+    private func voters(reachedBy leader: JobMember) -> [(reached: [NodeID], all: [NodeID])] {
+        let sets = leader.node.withStatus { $0.configuration?.voterSets } ?? []
+        return sets.map { voters in
+            let reached = voters.filter {
+                world.isUp($0) && world.network.reaches(leader.id, $0) && world.network.reaches($0, leader.id)
+            }
+            return (reached, voters)
+        }
+    }
+
     /// Whether a leader reaches a majority, and among it as many voters with data as a commit needs.
     ///
     /// - Parameter counts: limits the voters with data. Those that it leaves out are still there, so no witness stands in for them.
     func canCommit(_ leader: JobMember, with counts: (JobMember) -> Bool = { _ in true }) -> Bool {
-        let sets = leader.node.withStatus { $0.configuration?.voterSets } ?? []
-        return sets.allSatisfy { voters in
-            let reached = voters.filter {
-                world.isUp($0) && world.network.reaches(leader.id, $0) && world.network.reaches($0, leader.id)
-            }
+        voters(reachedBy: leader).allSatisfy { reached, all in
             let withData = reached.compactMap { members[$0] }
             let counted = withData.count(where: counts)
-            let majority = voters.count / 2 + 1
+            let majority = all.count / 2 + 1
             return counted + reached.count - withData.count >= majority && counted >= min(majority, withData.count)
+        }
+    }
+
+    /// Whether a leader reaches no majority of members with data. Even with a witness, its commits then wait for an election
+    /// timeout, which is longer than a handover waits for a seal.
+    private func isCutOff(_ leader: JobMember) -> Bool {
+        voters(reachedBy: leader).contains { reached, all in
+            let dataCount = all.count { $0 != plan.profile.witness }
+            return reached.count { members[$0] != nil } < min(all.count / 2 + 1, dataCount)
         }
     }
 
@@ -249,7 +264,7 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         let ids = world.nodeIDs
         let isWhole = ids.allSatisfy { id in world.isUp(id) && ids.allSatisfy { world.network.reaches(id, $0) } }
         if !isWhole { ledger.disturbedAt = now }
-        for member in all where !isWhole && !canCommit(member) { noteLoss(of: member) }
+        for member in all where !isWhole && isCutOff(member) { noteLoss(of: member) }
         ledger.checkDelay()
         stops.checkQuorum()
     }
