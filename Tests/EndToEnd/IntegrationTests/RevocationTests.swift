@@ -169,6 +169,8 @@ struct RevocationTests {
             $RAFT cert issue --cluster staging --role client --name bob
             """)
         try await cluster.bootstrap([1])
+        let verify = "$RAFT cert verify thief.crt --cluster test"
+        #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 0)
         for variable in ["RAFT_CONTEXT", "RAFT_CONTXET"] {
             let ending = try await RaftProgram.shell(
                 "unset RAFT_CONTEXT; mkdir -p raft-dev; \(variable)=none $RAFT cert revoke thief.crt",
@@ -176,8 +178,6 @@ struct RevocationTests {
             #expect(ending.code == (variable == "RAFT_CONTEXT" ? 4 : 2), "\(ending.errors)")
         }
         #expect(try await isAdmitted(at: 1, cluster, ["cert", "reload"]))
-        let verify = "$RAFT cert verify thief.crt --cluster test"
-        #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 0)
         try await cluster.require("cert", "revoke", "thief.crt")
         #expect(try await RaftProgram.shell(verify, in: cluster.directory.path).code == 1, "crl.pem is beside ca.pem")
         #expect(try await !isAdmitted(at: 1, cluster, ["cert", "reload"]))

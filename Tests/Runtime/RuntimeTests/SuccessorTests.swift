@@ -77,6 +77,8 @@ struct SuccessorTests {
         }
         #expect(error?.message.contains("recovery refused") == true && error?.message.contains(".recover") == true)
         #expect(!FileManager.default.fileExists(atPath: lab.directory.file("old/recovered")))
+        // The refusal has removed the order.
+        try RecoveryOrder(from: lab.directory.file("old"), into: lab.data(1), address: nil).write()
         #expect(try await lab.run(1, members: members) { try await RuntimeLab.add(1, $0) } == 1)
     }
 

@@ -111,7 +111,10 @@ struct ListsInFilesTests {
 
     @Test("A list that was altered, or is wrapped so that OpenSSL skips it, stops a start")
     func hidden() throws {
-        let own = try Forge.list(of: lab.root, revoking: [lab.team])
+        let (authority, file) = (try CertificateAuthority(name: "other"), lab.directory.file("other.crl"))
+        _ = try authority.revoke([], serials: ["01"], in: file, validity: .seconds(3600))
+        let own = try String(contentsOfFile: file, encoding: .utf8)
+        let trusted = try lab.root.certificatePEM + authority.certificatePEM()
         var lines = own.split(separator: "\n").map(String.init)
         let bare = lines.dropFirst().dropLast().joined(separator: "\n")
         // This line is a part of the signature, and does not end it.
@@ -123,7 +126,7 @@ struct ListsInFilesTests {
             (own.replacing("X509 CRL", with: "PKCS7"), "PKCS #7"),
         ]
         for (appended, reason) in cases {
-            try lab.write("ca.pem", lab.root.certificatePEM + appended + "\n")
+            try lab.write("ca.pem", trusted + appended + "\n")
             let error = #expect(throws: RaftError.self) { try lab.start() }
             #expect(error?.message.contains(reason) == true, "\(reason)")
         }

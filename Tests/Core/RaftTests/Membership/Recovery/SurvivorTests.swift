@@ -16,7 +16,7 @@ struct SurvivorTests {
                 hardState: HardState(currentTerm: 5), purged: .zero,
                 termStarts: last == .zero ? [] : [LogID(1, last.term)], last: last, configurations: configurations,
                 incarnation: Incarnation(rawValue: 8)),
-            snapshots: snapshots, met: { Incarnation(rawValue: $0.rawValue + 100) }, isReadable: { _ in isReadable })
+            snapshots: snapshots, met: { Incarnation(rawValue: $0.rawValue &+ 100) }, isReadable: { _ in isReadable })
     }
 
     @Test(
