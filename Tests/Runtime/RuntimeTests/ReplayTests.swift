@@ -66,7 +66,7 @@ struct ReplayTests {
     @discardableResult
     private func add<Machine: StateMachine>(
         _ machine: sending Machine, version: UInt32 = 0, accepts: Bool = false, policy: SnapshotPolicy = .manual,
-        snapshots: Bool = false, holds: Bool = false, awaits warning: String? = nil
+        snapshots: Bool = false, holds: Bool = false
     ) async throws -> Int where Machine.Command == Counter.Add, Machine.Output == Int {
         let configure: (inout Configuration) -> Void = {
             RuntimeLab.quick(&$0)
@@ -80,8 +80,18 @@ struct ReplayTests {
         ) { node in
             let total = try await RuntimeLab.propose(.init(amount: 1), node)
             if snapshots { try await node.triggerSnapshot() }
-            while let warning, !hasWarned(warning) { try await Task.sleep(for: .milliseconds(10)) }
             return total
+        }
+    }
+
+    /// Starts the node, waits until it is closed, and returns why.
+    private func reasonOfClosing(_ machine: sending some StateMachine) async throws -> String {
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: machine, listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger
+        ) { node in
+            while !node.gate.isOutvoted { try await Task.sleep(for: .milliseconds(10)) }
+            return node.gate.reason ?? ""
         }
     }
 
@@ -142,13 +152,15 @@ struct ReplayTests {
         #expect(try await add(Doubling(), version: 3) == 6)
     }
 
-    @Test("The same program starts with a warning if its replay differs")
+    @Test("The same program serves nothing if its replay differs, until a start reaches the earlier state")
     func sameProgram() async throws {
         try await add(Counter())
-        #expect(try await add(Doubling()) == 4 && hasWarned("is not deterministic"))
+        for _ in 1...2 { #expect(try await reasonOfClosing(Doubling()).contains("differs in: total")) }
+        #expect(hasWarned("is not deterministic"))
+        #expect(try await add(Counter()) == 2)
     }
 
-    @Test("The same program with a large state gets that warning after its start, and another is still refused")
+    @Test("The same program with a large state is closed after its start, and another is still refused")
     func largeState() async throws {
         try await add(Bulky(), snapshots: true)
         try await add(Bulky())
@@ -156,7 +168,7 @@ struct ReplayTests {
         Bulky.factor.withLock { $0 = 2 }
         let error = await #expect(throws: RaftError.self) { try await add(Bulky(), version: 2) }
         #expect(error?.message.contains("differs in: total") == true)
-        #expect(try await add(Bulky(), awaits: "differs in: total. The program is the same") == 7)
+        #expect(try await reasonOfClosing(Bulky()).contains("differs in: total"))
     }
 
     @Test("A program recognizes its own snapshots, and not those of another version that it has started from")
