@@ -164,7 +164,9 @@ struct ReleaseTests {
         if !isReplayed { try cluster.upgrade(1) }
         try cluster.write(Buy(order: 1))
         let text = refusal { try isReplayed ? cluster.upgrade(1) : cluster.advance(by: .seconds(2)) }
-        #expect(text.contains(isReplayed ? "differs in: total" : "differ in: total"))
+        let parts =
+            isReplayed ? ["differs in: total"] : ["the leader's answer to entry", "Buy", "total", "requiredVersion"]
+        #expect(parts.allSatisfy(text.contains), "\(text)")
     }
 
     @Test("Releases may differ if the program turns comparisons off")

@@ -24,6 +24,8 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
     private static let maximumDetailedCost = 1_000_000
 
     var comparesEveryEntry = false
+    /// The members whose state differs on purpose, and is about to be replaced.
+    var closedMembers: Set<NodeID> = []
     private(set) var failure: RaftError?
     private var records: [Key: Record] = [:]
     private var detailed: Deque<(key: Key, cost: Int)> = []
@@ -40,6 +42,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
 
     func began(_ machine: some StateMachine, at index: LogIndex, _ settings: Configuration) {
         unchecked[settings.id] = nil
+        if closedMembers.remove(settings.id) != nil { records.removeAll() }
         let difference = compare(machine, nil, at: index, settings)
         guard let difference else { return checkSnapshot(of: machine, at: index) }
         failure = RaftError(

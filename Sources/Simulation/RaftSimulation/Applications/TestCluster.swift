@@ -27,6 +27,9 @@ public final class TestCluster<Machine: StateMachine> {
     /// The nodes that ``addNode(asLearner:)`` has not used yet.
     var spares: ArraySlice<NodeID>
     let determinism = DeterminismChecker()
+    /// The first difference for which a member was closed.
+    var closure: RaftError?
+    var closureCheckedAt = Instant.zero
 
     /// The rules for the calls that name a caller. Nil allows every call.
     ///
@@ -110,11 +113,12 @@ public final class TestCluster<Machine: StateMachine> {
     func run(within duration: Duration, until isDone: () -> Bool) throws {
         var isOver = false
         simulation.scheduler.schedule(after: min(max(duration, .zero), .seconds(1 << 30)).nanoseconds) { isOver = true }
-        while !isOver, determinism.failure == nil, guest.taskFailure == nil, !isDone() {
+        while !isOver, closure == nil, determinism.failure == nil, guest.taskFailure == nil, !isDone() {
             guest.postTasks()
             try simulation.step()
+            try checkClosedMembers()
         }
-        if let failure = determinism.failure ?? guest.upgrade?.failure { throw failure }
+        if let failure = closure ?? determinism.failure ?? guest.upgrade?.failure { throw failure }
         if let failure = guest.taskFailure { throw failure }
     }
 
