@@ -4,7 +4,7 @@ internal import RaftCommandLine
 struct DevHosts<Program: ActorProgram>: ProgramCluster {
     static var noun: String { "host" }
     static var help: String? {
-        "The hosts are compared after each message. One that is not deterministic is named here, with its actor and field."
+        "The hosts are compared after each message. At the first difference, `dev` names the message, its actor and the field, and exits with 1."
     }
 
     static func kinds() throws -> [String] {
@@ -14,27 +14,9 @@ struct DevHosts<Program: ActorProgram>: ProgramCluster {
 
     let layout: DevLayout
 
-    var variables: [String: String] { usualVariables.merging([DevRecorder.variable: callFile]) { $1 } }
+    var variables: [String: String] { recordingVariables }
 
-    private var callFile: String { layout.directory + "/calls" }
-
-    /// Compares what each call of an actor has done on the hosts.
-    func prepareWatch() throws -> @Sendable () async -> Void {
-        let emptied = try DevCallFile(callFile)
-        return {
-            var file = emptied
-            var comparison = DevComparison()
-            while (try? await Task.sleep(for: .milliseconds(100))) != nil {
-                do {
-                    for record in try file.newRecords() {
-                        if let report = comparison.add(record) { Console.error(report, prefix: "") }
-                    }
-                } catch {
-                    return Console.error("the hosts are no longer compared: \(error)", prefix: "")
-                }
-            }
-        }
-    }
+    func prepareWatch() throws -> @Sendable () async -> String? { try prepareComparison() }
 
     func untilReady(node: Int?) async throws {
         try await withAdministrator { client in

@@ -18,7 +18,10 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
                 "this release of \(Program.self) has version 0. `static let version = 2` is an Int, and is ignored; write `static let version: UInt32 = 2`"
             )
         }
-        let recorder = try devFile.map { try DevRecorder(host: settings.node.id, path: $0, logger: logger) }
+        let callFile = settings.node.comparesCodableStates ? devFile : nil
+        let recorder = try callFile.map {
+            try DevRecorder(member: "host \(settings.node.id)", path: $0, logger: logger)
+        }
         let observer: @Sendable (String) -> (any ActorObserver)? = { recorder?.observer(of: $0) }
         try await process.run {
             try await withActorHost(

@@ -18,6 +18,8 @@ package final class DevSupervisor<Cluster: ProgramCluster> {
         case back(Int, Cluster.State)
         case noLeaderYet
         case tooLong
+        /// The nodes differ, as this report says.
+        case difference(String)
     }
 
     private let cluster: Cluster
@@ -45,12 +47,14 @@ package final class DevSupervisor<Cluster: ProgramCluster> {
 
     /// Runs until Ctrl-C.
     ///
-    /// - Throws: if a node does not start. All other nodes have been stopped by then.
+    /// - Throws: if a node does not start, or the nodes differ. All nodes have been stopped by then.
     package func run() async throws {
         try await claimDirectory()
         let watch = try cluster.prepareWatch()
-        // The end of this scope cancels it.
-        async let _ = watch()
+        let comparison = Task { [post] in
+            if let report = await watch() { post.yield(.difference(report)) }
+        }
+        defer { comparison.cancel() }
         try await supervise()
     }
 
@@ -135,6 +139,12 @@ package final class DevSupervisor<Cluster: ProgramCluster> {
                 leader = cluster.leader(in: status)
                 try Console.out(cluster.report(status, processes: children.mapValues(\.pid), restarts: restarts))
             case .tooLong: break
+            case .difference(let report):
+                Console.error(report, prefix: "")
+                throw Failure(
+                    .refused,
+                    "stopped at the first difference. Correct the program, and delete \(DevLayout.shown(layout.directory)): its data has answers that the corrected program may not give"
+                )
             }
         }
     }

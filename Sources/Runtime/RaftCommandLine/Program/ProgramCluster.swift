@@ -35,8 +35,9 @@ package protocol ProgramCluster: Sendable {
     func leader(in state: State) -> Int?
     /// The text for a cluster that has become ready.
     func report(_ state: State, processes: [Int: Int32], restarts: Bool) -> String
-    /// Called before the nodes start. Returns work that runs until they have stopped.
-    func prepareWatch() throws -> @Sendable () async -> Void
+    /// Called before the nodes start. Returns work that runs until they have stopped, or until it returns the report of a
+    /// difference between them.
+    func prepareWatch() throws -> @Sendable () async -> String?
 }
 
 extension ProgramCluster {
@@ -51,7 +52,7 @@ extension ProgramCluster {
     package var program: String { programName }
     package var variables: [String: String] { usualVariables }
 
-    package func prepareWatch() -> @Sendable () async -> Void { {} }
+    package func prepareWatch() -> @Sendable () async -> String? { { nil } }
 
     /// Empties the settings that are meant for another cluster, such as its folder of backups.
     package var usualVariables: [String: String] {

@@ -11,6 +11,10 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
         let plan = try NodePlan(values, defaults: Program.configure)
         var settings = plan.serve.process
         settings.endsAfterHang = true
+        if let path = Console.environment(DevRecorder.variable), settings.node.comparesCodableStates, !plan.isWitness {
+            settings.node.environment.applyObserver = try DevRecorder(
+                member: "node \(settings.node.id)", path: path, logger: logger)
+        }
         let process = ProgramProcess(plan.serve, logger: logger)
         try await process.run {
             if plan.isWitness {

@@ -1,4 +1,5 @@
-/// What one call of an actor has done on one host of `dev`. It is one line of the file `calls`, with tabs between its parts.
+/// What one command, or one call of an actor, has done on one member of `dev`. It is one line of the file `calls`, with tabs
+/// between its parts.
 struct DevRecord: Sendable {
     struct Field: Equatable {
         let path: String
@@ -6,10 +7,11 @@ struct DevRecord: Sendable {
         let text: String
     }
 
-    let host: String
-    /// Identifies the call on all hosts: its group, its entry and its position within the entry.
+    /// Such as `host 2`.
+    let member: String
+    /// Identifies the call on all members: its group, its entry and its position within the entry.
     let call: String
-    let actor: String
+    /// Such as `message stamp to account "ann"`.
     let cause: String
     let digest: String
     /// The paths, digests and texts of all values. They are taken apart only after a difference.
@@ -17,23 +19,22 @@ struct DevRecord: Sendable {
 
     private static let tab = UInt8(ascii: "\t")
 
-    static func line(host: NodeID, call: String, _ outcome: ActorOutcome, _ digest: CodedDigest) -> [UInt8] {
-        var parts = ["\(host)", call, outcome.actor, outcome.cause, "\(digest.value)"]
-        digest.forEachValue { path, digest, text in parts += [String(path.dropFirst()), "\(digest)", text] }
+    static func line(member: String, call: String, cause: String, _ digest: CodedDigest) -> [UInt8] {
+        var parts = [member, call, cause, "\(digest.value)"]
+        digest.forEachValue { path, digest, text in parts += [String(path.drop { $0 == "." }), "\(digest)", text] }
         // Control characters in a value become spaces.
         return parts.map { $0.utf8.map { max($0, UInt8(ascii: " ")) } }.joined(separator: [tab]) + [UInt8(ascii: "\n")]
     }
 
     init?(_ line: ArraySlice<UInt8>) {
-        let parts = line.split(separator: Self.tab, maxSplits: 5, omittingEmptySubsequences: false)
-        guard parts.count == 6 else { return nil }
-        let texts = parts.prefix(5).map { String(decoding: $0, as: UTF8.self) }
-        host = texts[0]
+        let parts = line.split(separator: Self.tab, maxSplits: 4, omittingEmptySubsequences: false)
+        guard parts.count == 5 else { return nil }
+        let texts = parts.prefix(4).map { String(decoding: $0, as: UTF8.self) }
+        member = texts[0]
         call = texts[1]
-        actor = texts[2]
-        cause = texts[3]
-        digest = texts[4]
-        values = Array(parts[5])
+        cause = texts[2]
+        digest = texts[3]
+        values = Array(parts[4])
     }
 
     var byteCount: Int { values.count }

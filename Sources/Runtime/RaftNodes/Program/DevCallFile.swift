@@ -1,6 +1,6 @@
 internal import RaftStorage
 
-/// Reads the lines that the hosts of `dev` append to one file, and keeps that file small.
+/// Reads the lines that the members of `dev` append to one file, and keeps that file small.
 struct DevCallFile {
     private static let maximumBytes = 16 << 20
 
