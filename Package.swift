@@ -228,6 +228,9 @@ package.targets += examples
 
 package.targets += [
     library("TestSupport", ["Raft"], path: "Tests/Support"),
+    // A program that is not deterministic.
+    .executableTarget(
+        name: "LoadedDice", dependencies: ["RaftActors"], path: "Tests/Programs/LoadedDice", packageAccess: false),
     .target(name: "CProtobufSpy", dependencies: ["CProtobufC"], path: "Tests/Programs/CProtobufSpy"),
 ]
 package.targets += [
@@ -291,7 +294,7 @@ package.targets += [
     tests("FailoverTests", ["RaftCommand"]),
     tests(
         "IntegrationTests",
-        ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand", "RaftChaos"] + examples.map(\.name)),
+        ["RaftCommand", "RaftAdminCommand", "RaftSimulateCommand", "RaftChaos", "LoadedDice"] + examples.map(\.name)),
     tests(
         "ExamplesTests",
         ["RaftSimulation"]

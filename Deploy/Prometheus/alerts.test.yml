@@ -14,6 +14,8 @@ tests:
       - { series: 'raft_copies{job="raft",instance="a"}', values: "2x180" }
       - { series: 'raft_copies_usual{job="raft",instance="a"}', values: "2x180" }
       - { series: 'raft_members_differing{job="raft",instance="a"}', values: "0x180" }
+      - { series: 'raft_write_stops{job="raft",instance="a"}', values: "0x180" }
+      - { series: 'raft_closed_leaders{job="raft",instance="a"}', values: "0x180" }
       - { series: 'raft_log_is_full{job="raft",instance="a"}', values: "0x180" }
       - { series: 'raft_disk_bytes{job="raft",instance="a"}', values: "100x180" }
       - { series: 'raft_disk_free_bytes{job="raft",instance="a"}', values: "40x180" }
@@ -282,6 +284,22 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: 'ALERTS{alertname="RaftCallsFail",alertstate="firing",job="raft",severity="warning"}', value: 1 }
+
+  - name: Writes are stopped, or no voter matches, but not a closed leader that hands over
+    interval: 1m
+    input_series:
+      - { series: 'raft_write_stops{job="raft-stopped",instance="a"}', values: "1x10" }
+      - { series: 'raft_closed_leaders{job="raft-stopped",instance="a"}', values: "0x10" }
+      - { series: 'raft_write_stops{job="raft-closed",instance="a"}', values: "0x10" }
+      - { series: 'raft_closed_leaders{job="raft-closed",instance="a"}', values: "3x10" }
+      - { series: 'raft_write_stops{job="raft-handover",instance="a"}', values: "0x10" }
+      - { series: 'raft_closed_leaders{job="raft-handover",instance="a"}', values: "0x9 1" }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing",severity="critical"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RaftStoppedByDivergence",job="raft-stopped"}', value: 1 }
+          - { labels: '{alertname="RaftStoppedByDivergence",job="raft-closed"}', value: 1 }
 
   - name: A divergence is reported, and one message fails while another works
     interval: 1m

@@ -130,7 +130,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The state of a member of {{ $labels.job }} differs from that of the others"
-          description: "`raft status` names the member. An outvoted server repairs itself, an embedded node only with replacesOutvotedState. If this lasts, run the same build everywhere and replace that member: see 'State divergence' in docs/operations/repair.md."
+          description: "`raft status` names the member. It serves nothing until it has copied a matching state. If that repeats, run one corrected build on all members, or check the member's memory: see 'State divergence' in docs/operations/repair.md."
+
+      # A closed leader hands over at once if a voter matches, and a stop for an accepted state ends with its copy.
+      - alert: RaftStoppedByDivergence
+        expr: max by (job) (raft_write_stops + raft_closed_leaders) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} takes no writes, because its members have answered differently"
+          description: "`raft status` names the entry, the command and the field. If writes are stopped, run one corrected build on all members, or `raft held drop divergence`. If no voter matches, reads fail too: start the missing member or the earlier build, or give up answers with `raft held accept NODE`."
 
       - alert: RaftDamageNotRepaired
         expr: raft_damage_found > raft_damage_repaired

@@ -97,6 +97,8 @@ public struct HostStatus: Hashable, Sendable {
     package var problem: String?
     /// The groups whose state machine does not get on with committed entries.
     package var stalledGroups: Set<String> = []
+    /// The groups whose replica is closed, or knows of a stop of writes.
+    package var differingGroups: Set<String> = []
     /// Why the host does not hold all its data and votes; nil if it does.
     package var lack: String? = "it is starting"
     /// In how many groups that is so.

@@ -42,6 +42,22 @@ struct NodeMetricsTests {
         for (name, number) in expected { #expect(try value(name) == number, "\(name)") }
     }
 
+    @Test("A leader reports a stop of writes, or that it is closed")
+    func differences() throws {
+        let metrics = NodeMetrics(factory: backend)
+        var status = NodeStatus(notStarted: 1, cluster: "test")
+        func values() throws -> [Double?] {
+            metrics.report(status)
+            return [try value("write_stops"), try value("closed_leaders")]
+        }
+        status.writeStop = "stopped"
+        #expect(try values() == [0, 0])
+        status.role = .leader
+        #expect(try values() == [1, 0])
+        status.difference = StateDifference("differs")
+        #expect(try values() == [0, 1])
+    }
+
     @Test("The largest possible terms, indexes and ids are reported without a trap")
     func largest() throws {
         let metrics = NodeMetrics(factory: backend)

@@ -124,6 +124,80 @@ struct StopCheckTests {
         try check("host 2 does not reach host 3") { $0[1].unreachableHosts = [3] }
     }
 
+    private func closedNodes(_ ids: [Int], _ change: (inout [MemberStatus]) -> Void = { _ in }) throws -> ClusterStatus
+    {
+        try nodes { statuses in
+            for id in ids {
+                statuses[id - 1].isClosed = true
+                statuses[id - 1].unavailableReason = "it differs\nat entry 7"
+            }
+            change(&statuses)
+        }
+    }
+
+    private func closedHosts(_ ids: [Int], _ change: (inout [GroupList]) -> Void = { _ in }) throws -> GroupTable {
+        try hosts { lists in
+            for id in ids {
+                lists[id - 1].replicas[0].closure = "it differs\nat entry 7"
+                lists[id - 1].replicas[0].problem = "it differs"
+            }
+            change(&lists)
+        }
+    }
+
+    @Test("A closed node or host may stop, but not one whose matching state is needed")
+    func closedMembers() throws {
+        let cases: [(closed: [Int], mayStop: [NodeID])] = [
+            ([3], [3]), ([2, 3], [2, 3]), ([1, 3], [1, 3]), ([1, 2, 3], [1, 2, 3]),
+        ]
+        let all: [NodeID] = [1, 2, 3]
+        for (closed, mayStop) in cases {
+            let cluster = try closedNodes(closed)
+            let table = try closedHosts(closed)
+            #expect(all.filter { cluster.refusal(ofStopping: [$0]) == nil } == mayStop, "nodes \(closed)")
+            #expect(all.filter { table.refusal(ofStopping: [$0]) == nil } == mayStop, "hosts \(closed)")
+        }
+    }
+
+    @Test("A stop of writes is shown as one line, by the leader's word, and keeps nobody from stopping")
+    func writeStop() throws {
+        let cluster = try nodes { $0[0].writeStop = "stopped\nat 7" }
+        #expect(cluster.notes.first?.hasPrefix("stopped") == true && !cluster.notes.joined().contains("\n"))
+        #expect(cluster.json.text.contains(#""writeStop":"stopped\nat 7""#))
+        #expect(cluster.refusal(ofStopping: [1]) == nil)
+        let table = try hosts { $0[0].replicas[0].writeStop = "stopped\nat 7" }
+        #expect(table.rows.first?.problem == "stopped\nat 7" && table.refusal(ofStopping: [1]) == nil)
+        #expect(!table.text(limit: 1, color: false).contains("stopped\n"))
+        let stale = try nodes { $0[2].writeStop = "stopped" }.differences
+        #expect(stale.writeStop == nil && stale.mayBlockWrites)
+        #expect(
+            try closedHosts([1, 2, 3]).rows.first?.problem?.hasPrefix("the leader, host 1, serves nothing") == true)
+        #expect(try !closedHosts([3]).rows[0].differences.mayBlockWrites)
+    }
+
+    @Test("An acceptance names the voters that do not answer, and is refused where it is useless")
+    func acceptance() throws {
+        func refusal(_ survey: DifferenceSurvey, _ id: NodeID) -> Failure? {
+            do { _ = try survey.groups(toAcceptOn: id) } catch { return error }
+            return nil
+        }
+        func survey(_ closed: [Int], version: ClusterVersion = .newest) throws -> DifferenceSurvey {
+            let cluster = try closedNodes(closed) { statuses in
+                statuses.removeLast()
+                statuses[1].supportedVersion = version
+            }
+            return DifferenceSurvey(cluster)
+        }
+        let closed = try survey([1, 2])
+        let plan = closed.plan(toAccept: try closed.groups(toAcceptOn: 2), on: 2).joined()
+        #expect(plan.contains("node 3 does not answer") && plan.contains("at entry 7") && !plan.contains("\n"))
+        #expect(refusal(closed, 3)?.code == .unavailable && refusal(closed, 4)?.code == .absent)
+        #expect(try refusal(survey([]), 2)?.code == .refused)
+        #expect(try refusal(survey([], version: .first), 2)?.message.contains("upgrade it") == true)
+        #expect(try refusal(DifferenceSurvey(closedHosts([2])), 2)?.message.contains("gets a matching state") == true)
+        #expect(try refusal(DifferenceSurvey(closedHosts([1, 2, 3])), 2) == nil)
+    }
+
     @Test("The status and the list of groups name broken links, but none to a member that is down")
     func shown() throws {
         let cluster = try nodes {

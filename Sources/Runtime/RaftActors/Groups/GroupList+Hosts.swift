@@ -1,5 +1,7 @@
 extension GroupList {
     private static let pageCount = 4000
+    /// Of the texts about differences, which are not cut.
+    private static let pageBytes = 1 << 20
 
     /// What a host says about itself, and about the replicas whose names follow `after`.
     package init<Engine>(of host: GroupHost<Engine.Replicated>, _ nodes: LocalReplicas<Engine>, after: String) {
@@ -18,7 +20,12 @@ extension GroupList {
         fixedGroupCount = UInt64(host.fixedGroupCount)
         isDraining = status.isDraining
         isRetired = status.isRetired
+        var textBytes = 0
         for name in names.prefix(Self.pageCount) {
+            guard textBytes < Self.pageBytes else {
+                hasMore = true
+                break
+            }
             let node = groups[name]?.node
             var replica = Replica(of: name)
             replica.generation = node?.clusterGenerationID ?? 0
@@ -26,8 +33,9 @@ extension GroupList {
             replica.isLacking = status.lackingGroups.contains(name)
             replica.problem = failures[name]?.message
             node?.withStatus { replica.add($0) }
-            if replica.problem == nil, node?.gate.isOutvoted == true {
-                replica.problem = "the state on host \(host.id) differs, and waits for the leader's snapshot"
+            textBytes += (replica.closure ?? replica.writeStop)?.utf8.count ?? 0
+            if replica.problem == nil, let closure = replica.closure {
+                replica.problem = "host \(host.id) serves nothing: \(closure)"
             }
             if status.stalledGroups.contains(name) {
                 replica.problem = "the state machine on host \(host.id) applies nothing"
@@ -35,7 +43,8 @@ extension GroupList {
             replica.problem = node?.traps?.obstacles.first ?? replica.problem
             if replica.problem == nil {
                 // The replica serves despite these problems, so they keep no other host from stopping.
-                var notice = node?.snapshotFailure ?? nodes[name]?.problem ?? status.misplaced[name]
+                var notice: String? = replica.writeStop ?? node?.snapshotFailure
+                notice = notice ?? nodes[name]?.problem ?? status.misplaced[name]
                 if notice == nil, replica.leader == host.id {
                     notice = host.memoryPressure.shortage(among: replica.voters + replica.learners)?.reason
                 }
@@ -71,6 +80,8 @@ extension GroupList.Replica {
         isJoint = node.configuration?.isJoint == true
         clusterVersion = UInt64(node.configuration?.policy.version.rawValue ?? 0)
         recordedZone = node.configuration?.zone(of: node.id)
+        writeStop = node.currentWriteStop
+        closure = node.closure
         problem = Self.problem(of: node)
         if node.role == .stopped, node.stopReason == nil {
             role = "starting"

@@ -32,7 +32,7 @@ final class GroupService<Engine: ServingEngine>: Sendable {
             ClientMethods.status, ClientMethods.changeMembership, ClientMethods.triggerSnapshot,
             ClientMethods.pushSnapshot,
             ClientMethods.readSnapshot, ClientMethods.transferLeadership, ClientMethods.listSessions,
-            ClientMethods.listAgenda, ClientMethods.repairAgenda,
+            ClientMethods.listAgenda, ClientMethods.repairAgenda, ClientMethods.acceptState, ClientMethods.resumeWrites,
         ] {
             table.register(method) {
                 $0.fail(

@@ -14,17 +14,34 @@ struct HostStore<Engine: ServingEngine>: ServedStore {
     var links: MemberLinks { MemberLinks(unreached: host.status.unreachableHosts) }
     var access: (any AccessSource)? { nil }
 
+    /// A bug may hit thousands of groups, and `raft group list` has them all.
+    var differences: [HeldResponse.Item] {
+        host.status.differingGroups.sorted().prefix(100).compactMap { name in
+            host.group(name).flatMap { HeldResponse.Item.difference(in: $0.node.status, group: name) }
+        }
+    }
+
     var gauges: [String: Double] {
         let status = host.status
-        let differingCount = host.allGroups.values.reduce(0) { $0 + $1.node.withStatus { $0.differingMembers.count } }
-        let own = [
+        var differingCount = 0
+        var stopCount = 0
+        var closedCount = 0
+        for group in host.allGroups.values {
+            group.node.withStatus { node in
+                differingCount += node.differingMembers.count
+                if node.leadsStoppedGroup { stopCount += 1 }
+                if node.leadsWhileClosed { closedCount += 1 }
+            }
+        }
+        let own: [String: Int] = [
             "groups": status.groupCount, "groups_led": status.leaderCount, "groups_resting": status.restingCount,
             "groups_leaderless": status.leaderlessCount, "groups_stopped": status.stoppedCount,
             "hosts_unreachable": status.unreachableHosts.count, "host_is_draining": status.isDraining ? 1 : 0,
             "groups_stalled": status.stalledGroups.count, "groups_moving": status.moves.count,
             "replicas_missing": status.missingCount, "host_is_stalled": status.problem == nil ? 0 : 1,
             "groups_misplaced": status.misplaced.count, "host_memory_bytes": status.memoryBytes,
-            "log_live_bytes": status.liveLogBytes, "members_differing": differingCount,
+            "log_live_bytes": status.liveLogBytes, "members_differing": differingCount, "write_stops": stopCount,
+            "closed_leaders": closedCount,
         ]
         let timeout = ["host_election_timeout_seconds": status.electionTimeout / .seconds(1)]
         return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }.merging(timeout) { $1 }

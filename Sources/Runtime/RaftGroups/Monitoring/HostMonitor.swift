@@ -190,6 +190,7 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
             }
             if let item = inventory.check(replica, summary, now: now, grace: grace) { found.lacking.append(item) }
             if isStalled(replica, summary, beat: beat) { found.status.stalledGroups.insert(replica.name) }
+            if summary.closure != nil || summary.hasWriteStop { found.status.differingGroups.insert(replica.name) }
             if replica.founding == nil, !replica.isGenerationNoted { found.joined.append(replica) }
             if let move = replica.move {
                 if reconciler.hasArrived(replica, move) {
@@ -206,8 +207,8 @@ actor HostMonitor<Machine: StateMachine>: HostActor {
     }
 
     private func isStalled(_ replica: Replica<Machine>, _ summary: ReplicaSummary, beat: Int) -> Bool {
-        // A group that waits after a trap says nothing about this host.
-        let expectsProgress = summary.hasBacklog && replica.node?.traps?.isWaiting != true
+        // A replica that is closed, or waits after a trap, says nothing about this host.
+        let expectsProgress = summary.hasBacklog && summary.closure == nil && replica.node?.traps?.isWaiting != true
         let waitCount = replica.applying.note(applied: summary.applied, expectsProgress: expectsProgress, beat: beat)
         guard let waitCount else { return false }
         return context.hasLasted(waitCount, context.patience)

@@ -20,6 +20,9 @@ struct ReplicaSummary {
     var lackOfVote: String?
     var isJoint = false
     var isFull = false
+    /// See ``NodeStatus/closure``.
+    var closure: String?
+    var hasWriteStop = false
 
     init() {}
 
@@ -32,6 +35,8 @@ struct ReplicaSummary {
         lackOfVote = status.lackOfVote
         isJoint = status.configuration?.isJoint == true
         isFull = status.logShortage != nil
+        closure = status.closure
+        hasWriteStop = status.currentWriteStop != nil
         isRecovered = status.configuration?.followsRecovery(at: status.last) == true
         applied = status.lastApplied
         committed = min(status.commitIndex, status.durableIndex)

@@ -76,6 +76,10 @@ struct ReplicaReadiness {
         guard case .complete = arrival else { return .other("its replica is being filled") }
         if let reason = summary.lackOfVote { return .other(reason) }
         if summary.isFull { return .other("its disk is full") }
+        if let closure = summary.closure {
+            isCaughtUp = false
+            return .other(closure)
+        }
         if hasReceivedSnapshot { isCaughtUp = false }
         hasReceivedSnapshot = false
         // A group rests only when all members that answer have everything.

@@ -7,8 +7,9 @@ internal import RaftTransport
 /// Answers `raft health` on this machine, at a Unix socket. Whoever may write to the socket may ask; no certificate is
 /// needed.
 ///
-/// Each connection gets two lines and is closed: `ready`, or `not ready: ` and the reason; then the same for `serving`. It
-/// runs on the node's event loop, so an answer also shows that this loop is not stuck.
+/// Each connection gets two lines and is closed: `ready`, or `not ready: ` and the reason; then the same for `serving`. A
+/// stop of writes is a further line between them. It runs on the node's event loop, so an answer also shows that this loop is
+/// not stuck.
 final class HealthServer: Sendable {
     typealias Check = @Sendable (_ done: @escaping @Sendable (Readiness) -> Void) -> Void
 
@@ -71,11 +72,11 @@ private final class HealthHandler: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         let channel = context.channel
         let answer = { @Sendable (readiness: Readiness) in
-            let line = [("ready", readiness.ready), ("serving", readiness.serving)].map { word, reason in
-                reason.map { "not \(word): \($0.split(whereSeparator: \.isNewline).joined(separator: " "))\n" }
-                    ?? "\(word)\n"
-            }.joined()
-            channel.writeAndFlush(ByteBuffer(string: line)).whenComplete { _ in channel.close(promise: nil) }
+            let ready = readiness.ready.map { "not ready: \($0)" } ?? "ready"
+            let serving = readiness.serving.map { "not serving: \($0)" } ?? "serving"
+            let lines: [String] = [ready, readiness.writeStop, serving].compactMap(\.self)
+            let text = lines.map { $0.split(whereSeparator: \.isNewline).joined(separator: " ") + "\n" }.joined()
+            channel.writeAndFlush(ByteBuffer(string: text)).whenComplete { _ in channel.close(promise: nil) }
         }
         check.ask(answer)
     }

@@ -114,6 +114,10 @@ enum MetricHelp {
         "raft_failure_tolerance": "On the leader: how many more voters may fail; negative while writes have stopped.",
         // It is `NaN` on other nodes. A host counts the replicas whose state differs, in the groups that it leads.
         "raft_members_differing": "On the leader: the members whose state differs.",
+        // A host counts the groups that it leads.
+        "raft_write_stops": "On the leader: 1 while writes are stopped, because members have differed.",
+        // A host counts the groups that it leads.
+        "raft_closed_leaders": "On the leader: 1 while its own state differs. If that lasts, no voter matches.",
         // It is `NaN` except on a leader with a voting witness.
         "raft_copies": "With a witness: the voters with data that hold every acknowledged write.",
         // It is `NaN` except on a leader with a voting witness.

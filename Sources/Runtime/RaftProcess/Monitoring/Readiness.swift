@@ -1,4 +1,5 @@
 package import Raft
+internal import RaftProtocol
 
 /// What a store has found out about itself, for ``ReadinessRules``.
 package enum HealthObservation: Sendable {
@@ -16,10 +17,17 @@ package struct Readiness: Equatable, Sendable {
     package var serving: String?
     /// Does it also hold all its data, and vote? For whoever stops the next member.
     package var ready: String?
+    /// A stop of writes. It changes neither answer: reads go on, and only a rollout may end it.
+    package var writeStop: String?
 }
 
 extension Readiness {
     init(unavailable reason: String) { self.init(serving: reason, ready: reason) }
+
+    mutating func noteWriteStop(among differences: [HeldResponse.Item]) {
+        guard let stop = differences.first(where: { $0.kind == HeldResponse.Item.stopKind }) else { return }
+        writeStop = stop.group.isEmpty ? stop.text : "in group \(stop.group), \(stop.text)"
+    }
 }
 
 /// Answers both questions for the server, an embedded node and a host. Pure.

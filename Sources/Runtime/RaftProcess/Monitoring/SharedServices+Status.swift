@@ -119,6 +119,8 @@ extension MemberStatus {
         repairs = status.repairs
         handicaps = status.handicaps
         differingMembers = status.differingMembers
+        writeStop = status.currentWriteStop
+        isClosed = status.difference != nil
         comparedIndex = status.comparedIndex
         snapshotProblem = status.snapshotProblem?.cut(toBytes: 1000)
         noLeaderReason = status.noLeaderReason

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftProtocol
 internal import RaftStorage
 
 /// A single node beneath ``SharedServices``.
@@ -20,6 +21,9 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     var nodeStatus: NodeStatus? { node.status }
     var links: MemberLinks { node.status.links ?? MemberLinks() }
     var access: (any AccessSource)? { own.access }
+    var differences: [HeldResponse.Item] {
+        [HeldResponse.Item.difference(in: node.status, group: "")].compactMap(\.self)
+    }
     var gauges: [String: Double] {
         let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }
         let common = ["unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing)]

@@ -39,10 +39,12 @@ extension SharedServices: ProcessServices {
         return { raft_trap_prepare_thread() }
     }
 
-    /// Lists what this process holds and what hangs in it, or begins or ends holds.
+    /// Lists what this process holds, what hangs in it and where its state differs, or begins or ends holds.
     func serveHeld(_ call: ServerCall, _ request: HeldRequest) {
         let ledger = traps.withLock { $0 }
-        @Sendable func respond(_ call: ServerCall, _ traps: [Trap], hangs: [HangWatch.Hang] = []) {
+        @Sendable func respond(
+            _ call: ServerCall, _ traps: [Trap], hangs: [HangWatch.Hang] = [], differences: [HeldResponse.Item] = []
+        ) {
             let items = traps.map {
                 HeldResponse.Item(
                     id: $0.id, group: $0.group,
@@ -52,7 +54,7 @@ extension SharedServices: ProcessServices {
             let hanging = hangs.prefix(100).map {
                 HeldResponse.Item(id: "", group: Trap.group(of: $0.cluster), kind: "hang", key: "", text: $0.text)
             }
-            call.respond(HeldResponse(node: settings.node.id, items: items + hanging).encoded())
+            call.respond(HeldResponse(node: settings.node.id, items: differences + items + hanging).encoded())
         }
         if !request.name.isEmpty {
             guard let activity = request.activity else {
@@ -64,7 +66,9 @@ extension SharedServices: ProcessServices {
             }
         }
         guard !request.release.isEmpty else {
-            return respond(call, ledger.map { $0.divergences + $0.listed } ?? [], hangs: ledger?.hangs.all ?? [])
+            let differences = servedStore.withLock { $0 }?.differences ?? []
+            let traps = ledger.map { $0.divergences + $0.listed } ?? []
+            return respond(call, traps, hangs: ledger?.hangs.all ?? [], differences: differences)
         }
         audit.serve(call, .application, "end the hold \(MemberText.escaped(request.release.cut(toBytes: 64)))") {
             [preparation] call in

@@ -43,6 +43,8 @@ package final class SharedServices: Sendable {
     package let logger: Logger
     package let traps = Locked<TrapLedger?>(nil)
     let backups = Locked<BackupMaker?>(nil)
+    /// Nil until ``maintain(_:)``.
+    let servedStore = Locked<(any ServedStore)?>(nil)
     private let tasks = Locked<[RepeatedTask]>([])
 
     /// Opens the services, and lets `body` open its log on them. After an error nothing is left open.
@@ -155,13 +157,18 @@ package final class SharedServices: Sendable {
     /// Begins to back the store up, to scrub it, and to answer requests for its metrics and health.
     package func maintain(_ store: any ServedStore) {
         if let backup = settings.backup, let origin = store.backups { startBackups(backup, from: origin) }
+        servedStore.withLock { $0 = store }
         let (scrubber, disk) = store.makeScrubber()
         scrub(scrubber, disk: disk)
         listeners.metrics?.open { [self] in page(of: $0, store) }
         let readiness = Locked(ReadinessRules())
         health.set { [tls = routes.main] answer in
             if let fence = tls.fence { return answer(Readiness(unavailable: fence)) }
-            store.observeHealth { observation in answer(readiness.withLock { $0.judge(observation) }) }
+            store.observeHealth { observation in
+                var judged = readiness.withLock { $0.judge(observation) }
+                judged.noteWriteStop(among: store.differences)
+                answer(judged)
+            }
         }
         listeners.health?.open { [health] in health.ask($0) }
     }
@@ -257,6 +264,7 @@ package final class SharedServices: Sendable {
         certificates.stop()
         await listeners.stop()
         health.set(nil)
+        servedStore.withLock { $0 = nil }
         revocations.stop()
         await resources.close(last)
     }

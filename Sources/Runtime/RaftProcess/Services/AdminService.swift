@@ -108,6 +108,7 @@ package struct AdminService<Machine: StateMachine>: Sendable {
                 }
             }
         }
+        registerDifferences(in: &table)
         table.onRefusal = audit.recordRefusal(of:_:)
         return isWitness ? table : table.behind(node.gate)
     }
@@ -138,6 +139,23 @@ extension ServiceTable {
 }
 
 extension AdminService {
+    private func registerDifferences(in table: inout ServiceTable) {
+        table.register(ClientMethods.acceptState) { call in
+            let action = scope + "accept the state of member \(node.settings.id), and give up the answers that differ"
+            audit.serve(call, .application, action) { call in
+                node.acceptState(within: Self.patience(of: call)) { result in call.answer(result) { _ in [] } }
+            }
+        }
+        table.register(ClientMethods.resumeWrites) { call in
+            audit.serve(call, .application, scope + "end the stop of writes") { call in
+                node.resumeWrites(within: Self.patience(of: call)) { result in call.answer(result) { _ in [] } }
+            }
+        }
+    }
+
+    /// Ends before the caller gives up, so that it hears what the change waits for.
+    private static func patience(of call: ServerCall) -> Duration { (call.timeout ?? .seconds(60)) * 0.9 }
+
     private func read(_ request: ReadSnapshotRequest, _ call: ServerCall) {
         snapshots.read(request.id, at: request.offset) { result in
             switch result {

@@ -7,7 +7,8 @@ extension ServiceTable {
     private static let alwaysServed = [
         ClientMethods.status, ClientMethods.changeMembership, ClientMethods.transferLeadership,
         ClientMethods.reloadCertificates, ClientMethods.requestBackupTurn, ClientMethods.pushSnapshot,
-        ClientMethods.addRevocations, ClientMethods.readRevocations,
+        ClientMethods.addRevocations, ClientMethods.readRevocations, ClientMethods.acceptState,
+        ClientMethods.resumeWrites,
     ]
 
     /// The same methods, which answer "unavailable" while the node must not serve.

@@ -1,7 +1,8 @@
 struct HeldCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "held", abstract: "List, retry and drop held (quarantined) work and dead letters.",
-        subcommands: [HeldList.self, HeldAdd.self, HeldRetry.self, HeldDrop.self])
+        commandName: "held",
+        abstract: "List, retry and drop held (quarantined) work and dead letters; settle divergences.",
+        subcommands: [HeldList.self, HeldAdd.self, HeldRetry.self, HeldDrop.self, HeldAccept.self])
 }
 
 struct HeldList: AsyncParsableCommand {
@@ -10,6 +11,9 @@ struct HeldList: AsyncParsableCommand {
         discussion: """
             It asks every node or host for its holds, which needs no leader. The leaders add the work that waits: held \
             messages between actors, timers and effects, and undelivered messages that the program has not handled.
+
+            The kind `stop` is a stop of writes after a divergence, and `closed` a member that serves nothing because its \
+            state differs. A host names at most 100 such groups; `raft group list` has all.
 
             \(Failure.exitCodeHelp)
             """)
@@ -86,12 +90,14 @@ struct HeldDrop: AsyncParsableCommand {
             The application is not told. These words drop many messages between actors, in all groups: `undelivered` those \
             that could not be delivered, `replies` the held replies and calls of `undelivered`, and `messages` all that wait.
 
-            It also clears the report of a divergence; `divergence` clears all.
+            It also clears the report of a divergence. `divergence` clears all, and first ends the stop of writes in every \
+            group that has one. It fails, and keeps the reports, if a difference still keeps writes from going on.
 
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "An id from `raft held list`, or `messages`, `undelivered` or `replies`.") var id: String
+    @Argument(help: "An id from `raft held list`, or `messages`, `undelivered`, `replies` or `divergence`.") var id:
+        String
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
@@ -103,7 +109,7 @@ struct HeldDrop: AsyncParsableCommand {
             try await HeldTable.repair(work.drop, in: work.group, options)
             return try Group.say("dropped \(ByteText.legible(id))", options)
         }
-        if id == TrapLedger.allDivergences { return try await clearReports() }
+        if id == TrapLedger.allDivergences { return try await clearReports(hasResumed: try await resumeWrites()) }
         let item = try await HeldTable(options).item(id)
         if item.kind == TrapLedger.allDivergences { return try await clearReports() }
         guard item.kind == "effect" || item.kind == "timer", !item.key.isEmpty else {
@@ -118,8 +124,16 @@ struct HeldDrop: AsyncParsableCommand {
             "dropped \(item.kind) \(item.key)" + (try await HeldTable(options, releasing: id).absence), options)
     }
 
-    private func clearReports() async throws {
+    /// Returns whether there was a stop.
+    private func resumeWrites() async throws -> Bool {
+        try await options.withAdmin(saysWaiting: false) { client, context in
+            try await DifferenceSurvey(client, context).resumeWrites(client)
+        }
+    }
+
+    private func clearReports(hasResumed: Bool = false) async throws {
         let cleared = try await HeldTable(options, releasing: id)
-        try Group.say("cleared reports of divergence: \(cleared.rows.count)\(cleared.absence)", options)
+        let resumed = hasResumed ? "; writes go on" : ""
+        try Group.say("cleared reports of divergence: \(cleared.rows.count)\(resumed)\(cleared.absence)", options)
     }
 }

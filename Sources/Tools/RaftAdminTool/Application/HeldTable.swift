@@ -7,14 +7,23 @@ struct HeldTable {
         silent = answers.filter { $0.answer == nil }.map(\.endpoint)
         for answer in answers.compactMap(\.answer).sorted(by: { $0.node < $1.node }) {
             for item in answer.items {
-                guard let at = rows.firstIndex(where: { item.id.isEmpty ? $0.item == item : $0.item.id == item.id })
-                else {
+                guard let at = rows.firstIndex(where: { Self.areSame($0.item, item) }) else {
                     rows.append((item, [answer.node]))
                     continue
                 }
                 if !rows[at].nodes.contains(answer.node) { rows[at].nodes.append(answer.node) }
+                // Not every member knows the field.
+                if item.kind == HeldResponse.Item.stopKind, item.text.count > rows[at].item.text.count {
+                    rows[at].item = item
+                }
             }
         }
+    }
+
+    private static func areSame(_ known: HeldResponse.Item, _ item: HeldResponse.Item) -> Bool {
+        guard item.id.isEmpty else { return known.id == item.id }
+        return item.kind == HeldResponse.Item.stopKind
+            ? known.kind == item.kind && known.group == item.group : known == item
     }
 
     /// - Parameter id: of a hold to end; then the table has what was ended.

@@ -171,7 +171,7 @@ struct RecoverApply<Server: ServerData>: AsyncParsableCommand {
                 "the drill keeps this member's address, where clients of production would reach it; give it another with --address"
             )
         }
-        try confirm(plan.survivor.cluster)
+        if !yes { try Confirmation.ask(for: plan.survivor.cluster) }
         guard isKeyValue else {
             return try order(recovery)
         }
@@ -220,13 +220,5 @@ struct RecoverApply<Server: ServerData>: AsyncParsableCommand {
             Then start each other node with `--join` (or `members: .join`) and an empty directory, and add it: raft member add ID HOST:PORT --promote
 
             """, orExitWith: .unwritten)
-    }
-
-    private func confirm(_ cluster: String) throws(Failure) {
-        guard !yes else { return }
-        Console.error("type the cluster's name to continue: ", prefix: "", ending: "")
-        guard readLine() == cluster else {
-            throw Failure(.refused, "that is not \"\(cluster)\"; nothing was changed")
-        }
     }
 }

@@ -9,6 +9,7 @@ struct GroupTable {
         var problem: String?
         /// Whether hosts have different groups of this name, as after a recovery that old hosts have missed.
         var hasNamesake = false
+        var differences = Differences()
     }
 
     let hosts: [Answer]
@@ -91,14 +92,24 @@ struct GroupTable {
             replica.movingFrom.map { "the move from host \($0) to \(host) is not complete" }
         }
         let trapped = all.first(where: \.replica.isTrapped)?.replica.problem
+        let members = all.map { host, replica in
+            Differences.Report(
+                id: host, leads: host == leader && replica.role == "leader", writeStop: replica.writeStop,
+                closure: replica.closure)
+        }
+        let differences = Differences(members)
+        let standstill = differences.standstill(noun: "host")
+        let absence = lacking.map { $0 + ((trapped ?? standstill).map { "; \($0)" } ?? "") }
+        let closure = differences.closed.first?.text(noun: "host")
+        let own: [String?] = [namesake, stopped, absence, stalled, standstill, closure, best.problem]
         let problems: [String?] =
-            [namesake, stopped, lacking.map { $0 + (trapped.map { "; \($0)" } ?? "") }, stalled, best.problem]
+            own
             + all.map(\.replica.problem) + moves + [zoneProblems[best.group]]
         let problem = problems.compactMap { $0 }.first
         return Row(
             replica: best, leader: leader,
             problem: leader == nil ? "no leader" + (problem.map { "; \($0)" } ?? "") : problem,
-            hasNamesake: namesake != nil)
+            hasNamesake: namesake != nil, differences: differences)
     }
 
     var lists: [GroupList] { hosts.compactMap { try? $0.result.get() } }
@@ -342,6 +353,8 @@ struct GroupTable {
                 .init("learners", .array(row.replica.learners.map { .number($0.rawValue) })),
                 .init("term", .number(row.replica.term)), .init("applied", .number(row.replica.applied)),
                 .init("resting", .bool(row.replica.isResting)), .init("problem", .string(row.problem)),
+                .init("writeStop", .string(row.differences.writeStop)),
+                .init("closed", row.differences.closedIDs),
             ])
         }
         let differences = JSON.array(safeguards.notes.map { .string($0) })

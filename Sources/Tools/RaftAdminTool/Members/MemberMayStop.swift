@@ -4,7 +4,8 @@ struct MemberMayStop: AsyncParsableCommand {
         abstract: "Ask whether a node or a host may be stopped now.",
         discussion: """
             It may if the others can elect a leader and commit without it. Only members that answer, have caught up, have \
-            room and reach each other count. For a host, that must hold in each of its groups. \
+            room and reach each other count. A member whose state differs may stop while the others have enough votes; the \
+            only member with the matching state may not. For a host, that must hold in each of its groups. \
             The answer reserves nothing, so stop one at a time.
 
             Exit codes:

@@ -21,7 +21,7 @@ extension ClusterStatus {
         member.isFull = own?.logShortage != nil
         member.problem = own?.stopReason ?? own?.unavailableReason
         member.unreached = own?.links?.missing ?? []
-        member.differs = leader.differingMembers.contains(member.id)
+        member.differs = own?.isClosed == true || leader.differingMembers.contains(member.id)
         guard member.id != leader.id else { return member }
         let peer = leader.peers.first { $0.id == recorded.id }
         member.followsLeader = own?.leader?.id == leader.id

@@ -194,6 +194,7 @@ package struct ClusterStatus: Hashable {
             .init("copies", leading?.copies?.json ?? .null),
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
             .init("zoneRisks", .array(MemberView(self).zoneRisks.map { .string($0) })),
+            .init("writeStop", .string(differences.writeStop)), .init("closed", differences.closedIDs),
         ]
         return .object(fields + (leading?.application?.fields ?? []))
     }
@@ -307,7 +308,7 @@ package struct ClusterStatus: Hashable {
 
     /// Further lines below the table.
     var notes: [String] {
-        var notes = [conflict, leaderNote].compactMap(\.self)
+        var notes = [conflict, leaderNote, differences.writeStop].compactMap(\.self)
         if let leading, let count = leading.failureTolerance {
             let isFull = count < 0 && nodes.contains { $0.status?.logShortage != nil }
             notes.append(
@@ -317,8 +318,11 @@ package struct ClusterStatus: Hashable {
         }
         notes += linkNotes + (leading?.handicaps ?? [])
         if let warning = leading?.copies?.warning { notes.append(warning) }
-        if !differing.isEmpty {
-            let list = differing.map { "node \($0)" }.joined(separator: ", ")
+        // A closed member gives its own reason below.
+        let closed = differences.closed.map(\.id.rawValue)
+        let unexplained = differing.filter { !closed.contains($0) }
+        if !unexplained.isEmpty {
+            let list = unexplained.map { "node \($0)" }.joined(separator: ", ")
             notes.append("\(list): the state differs from that of the other members; see the leader's log")
         }
         notes += leading?.application?.notes ?? []

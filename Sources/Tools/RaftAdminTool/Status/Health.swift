@@ -6,7 +6,9 @@ struct Health: ParsableCommand {
         discussion: """
             Asks at the socket that --health names. A node or a host is ready once it holds all its data and votes, so that the \
             next member may be stopped. It is not ready while it starts, catches up, waits for its vote, hears no leader, \
-            has a full disk, or follows with a broken link that keeps another node from stopping.
+            has a full disk, or follows with a broken link that keeps another node from stopping. Nor is it ready while its \
+            state differs. A stop of writes is named on standard error, and changes no answer, so that a corrected build can be \
+            rolled out.
 
             Exit codes:
               0 ready; with --serving: it serves; with --live: it answers
@@ -37,9 +39,10 @@ struct Health: ParsableCommand {
         while true {
             do throws(Failure) {
                 let lines = try LocalSocket.read(path, within: timeout == nil ? .seconds(5) : end - .now)
-                // The first line says whether it is ready, and the last one whether it serves.
+                // The first line says whether it is ready, and the last one whether it serves. A stop of writes is between.
                 let answer = lines[serving ? lines.count - 1 : 0]
                 guard live || ["ready", "serving"].contains(answer) else { throw Failure(.unavailable, answer) }
+                for stop in lines.dropFirst().dropLast() { Console.error(MemberText.escaped(stop)) }
                 return try Console.out(answer + "\n")
             } catch {
                 guard error.code == .unavailable, end - .now > .milliseconds(200) else { throw error }

@@ -38,6 +38,7 @@ struct AuthorisationTests {
         "raft.admin.v1.Node/TransferLeadership": [.admin], "raft.admin.v1.Node/ReadSnapshot": [.admin],
         "raft.admin.v1.Node/AddRevocations": [.admin], "raft.admin.v1.Node/ReadRevocations": [.admin],
         "raft.admin.v1.Node/Held": [.admin],
+        "raft.admin.v1.Node/AcceptState": [.admin], "raft.admin.v1.Node/ResumeWrites": [.admin],
         "raft.admin.v1.Node/ReloadCertificates": [.admin], "raft.admin.v1.Node/ListSessions": [.admin],
         "raft.admin.v1.Node/RequestBackupTurn": [.peer], "raft.client.v1.KeyValue/RaiseRevision": [.client],
         "raft.admin.v1.Node/ReadAccess": [.admin], "raft.admin.v1.Node/ChangeAccess": [.admin],
