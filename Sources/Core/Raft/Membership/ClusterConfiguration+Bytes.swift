@@ -39,7 +39,8 @@ extension ClusterConfiguration {
     ///     u8 length; bytes. Kinds: 1 the node's zone; 2 the heartbeat interval and the bounds of the election timeout,
     ///     u64 nanoseconds each; 3 the preferred zone; 4 the number of zones in which an entry must be durable, u8; 5 the
     ///     node is a witness, no bytes; 6 the version of the cluster, u16; 7 that of the program's commands, u32;
-    ///     8 the node is a standby, no bytes; 9 the standby delay, u64 nanoseconds; 10 standbys are paused, no bytes
+    ///     8 the node is a standby, no bytes; 9 the standby delay, u64 nanoseconds; 10 standbys are paused, no bytes;
+    ///     11 the starts of terms, each a u64 term and the u64 index before it
     ///
     /// The history id is written as the last removed member, under node id 0, which no node has. Releases that do not
     /// know it therefore keep it from one configuration to the next. So is the dormant number of zones, under 2^64 − 5.
@@ -88,7 +89,7 @@ extension ClusterConfiguration {
     private enum PropertyKind: UInt8 {
         case zone = 1
         case timing, preferredZone, durableZones, witness, version, applicationVersion
-        case standby, standbyDelay, standbysPaused
+        case standby, standbyDelay, standbysPaused, termStarts
     }
     private struct Property {
         let node: NodeID
@@ -119,6 +120,14 @@ extension ClusterConfiguration {
         list += members.filter(\.isStandby).map { Property(node: $0.id, kind: .standby, bytes: []) }
         if policy.standbyDelay != Policy().standbyDelay { add(.standbyDelay, policy.standbyDelay.wholeNanoseconds) }
         if policy.areStandbysPaused { add(.standbysPaused, []) }
+        if !policy.termStarts.isEmpty {
+            var bytes: [UInt8] = []
+            for start in policy.termStarts {
+                bytes.put(start.term.rawValue)
+                bytes.put(start.after.rawValue)
+            }
+            add(.termStarts, bytes)
+        }
         return list
     }
 
@@ -251,6 +260,13 @@ extension ClusterConfiguration {
             guard node == 0, !policy.areStandbysPaused else { return false }
             policy.areStandbysPaused = true
             return bytes.isEmpty
+        case .termStarts:
+            guard node == 0, policy.termStarts.isEmpty, !bytes.isEmpty, bytes.count % 16 == 0 else { return false }
+            var rest = ByteReader(bytes[...], of: "starts of terms")
+            while let term = try? rest.take(UInt64.self), let after = try? rest.takeIndex() {
+                policy.termStarts.append(TermStart(term: Term(term), after: after))
+            }
+            return true
         case .timing:
             guard node == 0, policy.timing == nil, bytes.count == 24 else { return false }
             let times = stride(from: 0, to: 24, by: 8).map { at in

@@ -62,6 +62,8 @@ public struct ClusterConfiguration: Hashable, Sendable {
         public var durableZones: Int
         /// The ``durableZones`` from before a restore or a recovery, until the members span that many zones again.
         package var dormantZones: Int?
+        /// Oldest first. A new generation has none.
+        var termStarts: [TermStart] = []
         /// What the members may write.
         public var version: ClusterVersion
         /// The newest version of the program's commands that every member can apply; see

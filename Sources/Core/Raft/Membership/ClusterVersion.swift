@@ -17,6 +17,8 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let timedGenerations = ClusterVersion(rawValue: 8)
     /// From this version on, a backup for etcdctl has a label.
     package static let labelsBeforeHash = ClusterVersion(rawValue: 8)
+    /// From this version on, a configuration has ``TermStart``s.
+    static let termStarts = ClusterVersion(rawValue: 8)
     /// From this version on, leaders seal their answers: see ``Seal``.
     package static let seals = ClusterVersion(rawValue: 8)
     /// The newest version that this program can read and write.

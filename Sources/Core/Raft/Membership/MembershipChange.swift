@@ -195,10 +195,14 @@ enum MembershipChange {
     }
 
     /// Returns the same configuration, joint or not, with at least these versions; nil if it has them already.
-    static func raising(to versions: SupportedVersions, in configuration: ClusterConfiguration) -> ClusterConfiguration?
-    {
+    ///
+    /// - Parameter start: is recorded with it.
+    static func raising(
+        to versions: SupportedVersions, recording start: TermStart? = nil, in configuration: ClusterConfiguration
+    ) -> ClusterConfiguration? {
         var policy = configuration.policy
         policy.raise(to: versions)
+        if let start { policy.termStarts = (policy.termStarts + [start]).suffix(TermStart.maximumCount) }
         guard policy != configuration.policy else { return nil }
         return next(made(configuration.voterSets, configuration, leaving: configuration.leaving, policy: policy))
     }

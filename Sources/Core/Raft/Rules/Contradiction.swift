@@ -13,6 +13,14 @@ extension NodeState {
         return log.term(at: entry.index).map { $0 != entry.term } ?? (entry.term > log.purged.term)
     }
 
+    /// The same for a leader's snapshot.
+    func contradicts(_ manifest: SnapshotManifest) -> Bool {
+        if contradicts(manifest.last) { return true }
+        guard let term = log.term(at: knownCommit) else { return false }
+        let committed = LogID(term: term, index: knownCommit)
+        return manifest.configuration.policy.termStarts.contains { $0.excludes(committed) }
+    }
+
     /// Whether a contradiction at `index` proves that entries are lost.
     ///
     /// A node can apply a commit, and crash before the term of that commit is durable. A leader of an earlier term then

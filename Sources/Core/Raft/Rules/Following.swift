@@ -132,7 +132,7 @@ enum Following {
             )
             return .stay
         }
-        if state.contradicts(manifest.last) {
+        if state.contradicts(manifest) {
             state.stopForContradiction(of: manifest.last, &effects)
             return .stay
         }
@@ -204,7 +204,7 @@ enum Following {
             answer(.unable, manifest.id, piece.stream, piece.path, &state, &effects)
         case .durable:
             state.snapshots.receiver.end(manifest.id)
-            if state.contradicts(manifest.last) { state.stopForContradiction(of: manifest.last, &effects) }
+            if state.contradicts(manifest) { state.stopForContradiction(of: manifest.last, &effects) }
             if state.contradictedCommit != nil {
                 effects.add(.discardSnapshot(manifest.id))
             } else if commitIfHeld(manifest, &state, &effects) {

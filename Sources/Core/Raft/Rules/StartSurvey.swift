@@ -52,7 +52,7 @@ struct StartSurvey: Sendable {
     }
 
     /// Whether this node has heard no leader since its start, and some member has not answered.
-    fileprivate func isIncomplete(_ state: borrowing NodeState) -> Bool {
+    func isIncomplete(_ state: borrowing NodeState) -> Bool {
         startedAt != nil && silentMembers(state).contains { !met.contains($0) }
     }
 

@@ -44,6 +44,19 @@ struct ContradictionTests {
         #expect(desk.summary.last == LogID(4, 2))
     }
 
+    @Test("A snapshot shows it too, by where the term of its leader began", arguments: [3, 4] as [LogIndex])
+    func snapshot(startsAfter: LogIndex) throws {
+        let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2], commit: 4)
+        let start = TermStart(term: 700, after: startsAfter)
+        let members = try #require(desk.state.membership.current)
+        let recorded = try #require(MembershipChange.raising(to: SupportedVersions(), recording: start, in: members))
+        let manifest = SnapshotManifest(
+            id: SnapshotID(builder: Incarnation(rawValue: 1), number: 1), last: LogID(90, 700), configuration: recorded,
+            configurationID: LogID(5, 700), bootstrap: nil, byteCount: 0, checksum: 0)
+        let contradicts = desk.state.contradicts(try SnapshotManifest(decoding: manifest.encoded))
+        #expect(contradicts == (startsAfter == 3))
+    }
+
     @Test("The member then serves no clients, and answers no probes")
     func servesNothing() {
         let desk = Desk(FollowerRules(), term: 3, log: [1, 1, 2, 2], commit: 4)

@@ -1,4 +1,5 @@
-// Appends the entry that begins a term (Raft §8). It is blank, unless the versions must rise or the members must be repeated.
+// Appends the entry that begins a term (Raft §8). It is blank, unless the versions must rise, the members must be repeated, or
+// a ``TermStart`` must be recorded.
 //
 // Every command of the term follows that entry, so none is applied at a version below the lowest. The rise needs no commit of
 // its own, and no member's consent.
@@ -15,7 +16,8 @@ extension LeaderRules {
             versions = reportedVersions(configuration, state)
         }
         hasOpened = true
-        if let next = MembershipChange.raising(to: versions, in: configuration) ?? repeatedConfiguration(state) {
+        let changed = MembershipChange.raising(to: versions, recording: state.doubtfulTermStart, in: configuration)
+        if let next = changed ?? repeatedConfiguration(state) {
             enter(next, &state, &effects)
         } else {
             appendBlank(&state, &effects)
