@@ -542,6 +542,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         seals.readNotes(in: entries, of: self)
         seals.report(to: node)
+        if seals.copyThrough > 0 { replayChecker?.noteWriteStop(through: seals.copyThrough) }
     }
 
     private func commandBatch(_ entries: [EntryBatch]) -> CommandBatch<Machine.Command> {

@@ -144,6 +144,11 @@ struct ReplayChecker {
 
     // MARK: Marking
 
+    /// No build is expected to reach the state at a stop again, so a ``Rehearsal`` begins with the snapshot of that state.
+    func noteWriteStop(through index: LogIndex) {
+        check.state.withLock { $0.origin = max($0.origin ?? index, index) }
+    }
+
     /// Marks the state every second, or as often as half a percent of the time allows.
     func markRegularly(isDue: Bool = true, in applier: isolated some ApplierContext) {
         guard applier.isRunning else { return }

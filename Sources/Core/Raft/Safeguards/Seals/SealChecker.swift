@@ -20,6 +20,8 @@ final class SealChecker {
         build = settings.build
     }
 
+    var copyThrough: LogIndex { ledger.copyThrough }
+
     private var standing: SealStanding {
         SealStanding(unsealedFrom: ledger.unsealedFrom, stop: ledger.stop, copyThrough: ledger.copyThrough)
     }
