@@ -25,6 +25,7 @@ package final class Workload: @unchecked Sendable {
     private(set) var judgedCount = 0
     /// The number of writes left in a trial, and how often the current one was refused.
     var trial = (writes: 0, refusals: 0)
+    private var trialAllowsRefusals = false
     /// The last entry that is known to be acknowledged.
     var acknowledgedThrough: LogIndex = 0
     package var acknowledgedCount = 0
@@ -486,13 +487,14 @@ package final class Workload: @unchecked Sendable {
     /// - Parameter allowsRefusals: whether the leader may lack a quorum, so that its uncommitted entries pile up.
     func beginTrial(writes: Int, among nodes: [SimulatedNode], allowsRefusals: Bool = false) {
         trial = (writes, 0)
-        nextTrial(among: nodes, allowsRefusals: allowsRefusals)
+        trialAllowsRefusals = allowsRefusals
+        nextTrial(among: nodes)
     }
 
-    private func nextTrial(among nodes: [SimulatedNode], allowsRefusals: Bool) {
+    private func nextTrial(among nodes: [SimulatedNode]) {
         guard trial.writes > 0 else { return }
         let again = { @Sendable [self] (pause: Int64) in
-            scheduler.schedule(after: pause) { [self] in nextTrial(among: nodes, allowsRefusals: allowsRefusals) }
+            scheduler.schedule(after: pause) { [self] in nextTrial(among: nodes) }
         }
         let leader = nodes.filter { $0.role == .leader }.max { $0.term < $1.term }
         guard let node = leader else { return again(10_000_000) }
@@ -503,7 +505,7 @@ package final class Workload: @unchecked Sendable {
             }
             // A few refusals are allowed: the node may be writing something of its own, such as the end of a session.
             if [.overloaded, .outOfSpace].contains(error.code) { trial.refusals += 1 }
-            if trial.refusals > 2, !allowsRefusals {
+            if trial.refusals > 2, !trialAllowsRefusals {
                 checker.fail("L14", "node \(node.id) refused a write although no other is waiting: \(error)")
             }
             again(100_000_000)
