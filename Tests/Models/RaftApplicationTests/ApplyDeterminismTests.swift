@@ -44,7 +44,7 @@ struct ApplyDeterminismTests {
         "It names the first command and field that differ",
         arguments: [
             (Shop.Command.date, "state.opened is "), (.uuid, "state.ids[0] is "), (.order, "state.queue["),
-            (.answer, "output["), (.timers, "timers["), (.effects, "effects["),
+            (.answer, "output["), (.timers, "timers["),
         ])
     fileprivate func names(command: Shop.Command, field: String) throws {
         let cluster = try TestCluster { Shop() }
@@ -54,6 +54,14 @@ struct ApplyDeterminismTests {
             _ = try cluster.query { $0.queue }
         }
         #expect(message.contains("(\(command)): \(field)"), "\(message)")
+    }
+
+    @Test("Effects may be requested in the order of a dictionary")
+    func effects() throws {
+        let cluster = try TestCluster { Shop() }
+        try cluster.write(.fill(30))
+        #expect(try cluster.write(.effects) == ["done"])
+        #expect(try cluster.query { $0.stock.count } == 30)
     }
 
     @Test("Different initial states fail, unless the comparison is off")

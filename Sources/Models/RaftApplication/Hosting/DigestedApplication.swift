@@ -34,10 +34,9 @@ struct DigestedApplication<Machine: ReplicatedApplication>: Encodable {
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
     }
 
-    /// An actor does not see the ids of its effects, and may request them in any order.
+    /// A program may request the effects of an entry in any order, because the log decides their ids.
     private var unloggedEffects: [PendingEffects<Machine.Effect>.Record] {
         var records = context.effects.unloggedRecords
-        guard Machine.actorHooks != nil else { return records }
         for at in records.indices { records[at].number = 0 }
         let keys = records.map { (try? CodedValue.sortKey(of: $0)) ?? [] }
         return records.indices.sorted { keys[$0].lexicographicallyPrecedes(keys[$1]) }.map { records[$0] }
