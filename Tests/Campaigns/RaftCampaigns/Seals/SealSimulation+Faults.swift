@@ -80,6 +80,8 @@ extension SealSimulation {
     }
 
     private func restart(_ node: SimulatedNode, after time: Duration) {
+        // A start that is cancelled would count as one that has failed.
+        guard node.role != .stopped else { return kill(node, for: time) }
         callers.ledger.disturbedAt = now
         let scheduler = world.scheduler
         // The completion runs on the only thread.

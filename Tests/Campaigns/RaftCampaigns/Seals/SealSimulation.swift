@@ -43,7 +43,12 @@ package final class SealSimulation {
         }
         try runFaults()
         let isCopied = try awaitRest()
-        if random.pick([true, true, false]) { try releaseCorrection(losesNothing: isCopied) } else { try operate() }
+        // No digest may have shown a hidden difference yet. A stop that begins after the release does not end with it.
+        if random.pick([true, true, false]), plan.mistake != .hiddenDate || isCopied {
+            try releaseCorrection(losesNothing: isCopied)
+        } else {
+            try operate()
+        }
         try audit()
         let counts = callers.counts
         return SimulationReport(
@@ -128,7 +133,7 @@ package final class SealSimulation {
     }
 
     /// Invariant S11: If a voter matches, all members open without an operator. A corrected release with `acceptsChangedReplay`
-    /// brings the whole service back without one, and so does an operator who ends the stop or accepts a state. In the end all
+    /// brings the whole service back without one, unless only a later digest shows the difference. So does an operator who ends the stop or accepts a state. In the end all
     /// members have one state, and the version of their release.
     private func releaseCorrection(losesNothing: Bool) throws {
         let acceptanceCount = callers.ledger.acceptanceCount
