@@ -1,4 +1,5 @@
 /// Hashes the bytes of a reply, so that the order within its lists does not count. `Array(users.keys)` is a correct output.
+/// Nor does a null count where an earlier release has written nothing: as a property, or in the place of `Void`.
 ///
 /// The bytes are read as a sequence of CBOR values, which also covers the byte before an `Optional` or a `Result`. Other bytes
 /// are hashed as they are. Seals store the result, so it must never change.
@@ -11,6 +12,7 @@ package struct ReplyHash {
     private var isTooDeep = false
 
     package static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+        if bytes.count == 1, bytes[0] == CBOR.Simple.null { return 0 }
         var reader = ReplyHash(bytes: bytes)
         var hash: UInt64 = 0
         while reader.offset < bytes.count {
@@ -49,16 +51,22 @@ package struct ReplyHash {
             return nil
         }
         var sum: UInt64 = 0
+        var nullCount: UInt64 = 0
         // Each value takes at least one byte, so a false count ends with the bytes.
         for _ in 0..<count {
             guard var element = takeValue(depth: depth) else { return nil }
             if arePairs {
+                if offset < bytes.count, bytes[offset] == CBOR.Simple.null {
+                    offset += 1
+                    nullCount += 1
+                    continue
+                }
                 guard let value = takeValue(depth: depth) else { return nil }
                 element = StableHash.mix(element, value)
             }
             sum &+= element
         }
-        return StableHash.mix(count, sum)
+        return StableHash.mix(count - nullCount, sum)
     }
 
     @inline(__always)

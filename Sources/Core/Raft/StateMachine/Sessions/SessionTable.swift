@@ -190,10 +190,12 @@ struct SessionTable: Sendable, Equatable {
         var ended: [SessionID] = []
         let ownCount = max(1, Int(owner.maximumCount))
         guard sessions.count >= min(ownCount, maximumCount) else { return [] }
-        let own = owners.filter { $0.value == owner.name }.keys.map { (sessions[$0]?.lastActive ?? 0, $0) }
-        for (_, id) in own.sorted(by: <).dropLast(ownCount - 1) {
-            remove(id)
-            ended.append(id)
+        if sessions.count >= ownCount {
+            let own = owners.filter { $0.value == owner.name }.keys.map { (sessions[$0]?.lastActive ?? 0, $0) }
+            for (_, id) in own.sorted(by: <).dropLast(ownCount - 1) {
+                remove(id)
+                ended.append(id)
+            }
         }
         while sessions.count >= maximumCount {
             var counts = [owner.name: 1]

@@ -68,6 +68,12 @@ struct SealLedgerTests {
         #expect(Set(others).count == others.count)
     }
 
+    @Test("A reply that gains a nil keeps its hash")
+    func gainsNil() throws {
+        #expect(try hash(["a": 1, "b": nil] as [String: Int?]) == hash(["a": 1]))
+        #expect(try hash(Int?.none) == [UInt8]().withUnsafeBytes(ReplyHash.of))
+    }
+
     @Test("The hash never changes, and any bytes have one")
     func stable() throws {
         #expect(try hash(["a": [1, 2, 3]]) == 0x0BFC_FCC9_284E_ABC1)
