@@ -35,6 +35,7 @@ struct UnstableEffects: Episode {
         // Otherwise the program is correct, and must not be reported.
         if world.chance(75) {
             world.program.replaysDifferently = true
+            world.program.hasUnstableEffects = true
             let builds = Dictionary(uniqueKeysWithValues: world.hosts.map { ($0.id.rawValue, $0.build + 1) })
             slips += [.reference, .receipt(Payroll.Release(builds: builds))]
         }

@@ -24,6 +24,9 @@ final class ProgramFaults {
     var replaysDifferently = false
     var drawsWronglyOn: NodeID?
     var drawCount = 0
+    /// Whether the log has effects whose values differ between replicas. A digest shows that if it precedes their record, also
+    /// in a later replay.
+    var hasUnstableEffects = false
     /// The version whose migration traps.
     var faultyMigration: UInt32?
     /// The transfers of a ``trap`` that some host has applied without trapping.

@@ -41,6 +41,13 @@ struct Operator {
         }
     }
 
+    /// Does what `raft held drop divergence` does, and does not wait.
+    func resumeWrites() {
+        for leader in world.groups.compactMap(world.leader) where leader.raft.withStatus(\.leadsStoppedGroup) {
+            leader.raft.resumeWrites(within: .seconds(2)) { _ in }
+        }
+    }
+
     /// Nil if the host is ready.
     func unreadiness(of host: ServiceHost) -> String? {
         guard host.machine.isAwake, let status = host.process?.host.status else {

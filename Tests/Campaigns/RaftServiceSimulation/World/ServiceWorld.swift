@@ -200,6 +200,7 @@ final class ServiceWorld: HostSurroundings, @unchecked Sendable {
         wires.checkSilence()
         calls.checkSilence()
         if tickCount % 50 == 0 { silence.look() }
+        if tickCount % 50 == 0, program.hasUnstableEffects { Operator(world: self).resumeWrites() }
         placement.watchVoters()
         let machines = hosts.filter { !$0.isOfOldGeneration }.map(\.machine)
         checker.look(at: machines, in: self)
