@@ -93,7 +93,7 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         var configuration = parts.configuration
         configuration.applicationVersion = build.version
         guard !configuration.environment.isWitness else {
-            if plan.hasEffects { configuration.environment.clocks = ClockExchange { [self] in wallClock.nanoseconds } }
+            if plan.hasEffects { configuration.environment.clocks = ClockExchange { [clock] in clock().nanoseconds } }
             return try parts.makeNode(WitnessMachine(), configuration)
         }
         configuration.acceptsChangedReplay = build.isCorrected
@@ -110,7 +110,8 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         return member.node
     }
 
-    private var wallClock: Duration { .seconds(1_893_456_000) + now }
+    /// Returns the time since 1970.
+    private var clock: @Sendable () -> Duration { { [unowned self] in .seconds(1_893_456_000) + now } }
 
     private func replayCheck(of id: NodeID, _ build: JobBuild) -> ReplayCheck {
         let name = "build \(build.number)"
@@ -125,7 +126,7 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         -> JobMember
     {
         let engine = try PlainEngine<JobMachine>(
-            configuration, on: parts.loops.loop, wallClock: { .zero }, logger: parts.logger
+            configuration, on: parts.loops.loop, wallClock: clock, logger: parts.logger
         ) { configuration throws(RaftError) in try parts.makeNode(JobMachine(process: process), configuration) }
         return JobMember(engine, process, parts, now: now)
     }
@@ -135,7 +136,7 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
     {
         process.onClaim = { [partner] in partner?.claims.insert($0) }
         let engine = try ApplicationEngine<JobApplication>(
-            configuration, on: parts.loops.loop, wallClock: { [unowned self] in wallClock }, logger: parts.logger
+            configuration, on: parts.loops.loop, wallClock: clock, logger: parts.logger
         ) { configuration throws(RaftError) in
             try parts.makeNode(HostedApplication(JobApplication(process: process)), configuration)
         }
