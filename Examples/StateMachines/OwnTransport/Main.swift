@@ -5,7 +5,7 @@ struct Counter: StateMachine, Codable {
     private enum CodingKeys: CodingKey { case total }
 
     var total = 0
-    /// A bug on one node, which the others notice.
+    /// A bug on one node, which the leader's seal exposes.
     var dropsNegatives = false
 
     mutating func apply(_ add: Add, at id: LogID) -> Int {
@@ -28,7 +28,7 @@ struct Example {
             configuration.electionTimeout = .seconds(2) ... .seconds(4)
             configuration.maximumKeptEntries = 0
             return try RaftNode(
-                configuration: configuration, machine: Counter(dropsNegatives: id == 1), store: MemoryLogStore(),
+                configuration: configuration, machine: Counter(dropsNegatives: id == 3), store: MemoryLogStore(),
                 transport: transport, loops: .threads(), bootstrap: members.contains(id) ? members : nil,
                 snapshots: MemorySnapshotStore())
         }
@@ -49,10 +49,8 @@ struct Example {
         print("node 3 has got a snapshot")
 
         try await nodes[2].write(.init(amount: -1), timeout: patience)
-        while !nodes.contains(where: { $0.status.differingMembers == [1] }) {
-            try await Task.sleep(for: .milliseconds(100))
-        }
-        print("the state of node 1 differs")
+        try await nodes[2].state.until(within: patience) { $0.total == 4 }
+        print("node 3 has differed, and has got the leader's state")
         for node in nodes { await node.stop() }
     }
 }

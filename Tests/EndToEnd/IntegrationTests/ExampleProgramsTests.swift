@@ -25,9 +25,10 @@ struct ExampleProgramsTests {
         try await run("LedgerExample", shows: ["run 2: the ledger shows entry", "ann: balance(10)"])
     }
 
-    @Test("A transport of the program's own carries an election, a snapshot and the report of a divergence")
+    @Test("A transport of the program's own carries an election, a snapshot and the repair of a divergence")
     func ownTransport() async throws {
-        try await run("OwnTransportExample", shows: ["the total is 5", "has got a snapshot", "of node 1 differs"])
+        try await run(
+            "OwnTransportExample", shows: ["the total is 5", "has got a snapshot", "has got the leader's state"])
     }
 
     @Test("The SQLite example replicates, survives a restart and refuses statements that could make members differ")

@@ -21,7 +21,7 @@ private struct Tickets: ReplicatedApplication, Codable {
 
 @Suite("Embedded nodes compare a Codable state", .live, .timeLimit(.minutes(20)))
 struct DivergenceTests {
-    @Test("A member with another timer is reported, and keeps serving")
+    @Test("A member with another timer is reported, and takes the leader's state")
     func reported() async throws {
         let lab = try RuntimeLab(nodes: 1...3)
         // No other test uses this address, so its ports stay free.
@@ -57,9 +57,10 @@ struct DivergenceTests {
             #expect(nodes.allSatisfy { $0.status.differingMembers.isEmpty })
 
             try await client.write(.init(goesWrong: true), timeout: .seconds(300))
-            try await until { $0.differingMembers == [3] }
             try await until { _ in lab.warnings.withLock { $0.contains { $0.contains("TestCluster names") } } }
-            #expect(try await nodes[2].read(.local) { $0.sold.count } == 2)
+            try await until { _ in lab.warnings.withLock { $0.contains { $0.contains("the replaced state differed") } }
+            }
+            #expect(try await nodes[2].query(timeout: .seconds(300)) { $0.sold.count } == 2)
             await client.close()
         }
     }

@@ -16,8 +16,7 @@ struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
         "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "ReadRevocations",
-        "PushSnapshot",
-        "Held",
+        "PushSnapshot", "Held", "AcceptState", "ResumeWrites",
     ]
 
     let lab: ServiceLab
@@ -65,7 +64,7 @@ struct ServingGateTests {
         }
         let admin = try lab.client("admin", service)
         let reason = try await admin.status(of: endpoint).unavailableReason
-        #expect(reason?.contains(isOutvoted ? "differs" : "not caught up") == true)
+        #expect(reason?.contains(isOutvoted ? "another state" : "not caught up") == true)
         await admin.close()
         await service.stop()
         _ = await service.untilEnded()
