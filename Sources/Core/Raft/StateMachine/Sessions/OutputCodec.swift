@@ -43,6 +43,10 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         var codec = OutputCodec<Known>(append: { $0.encode(into: &$1) }, decode: { try Known(decoding: $0) })
         // These are not CBOR, and may be long.
         if Known.self == String.self || Known.self == [UInt8].self { codec.hash = { StableHash.of($0) } }
+        // An optional writes nil as one byte. It may have taken the place of `Void`.
+        if Known.self is any ExpressibleByNilLiteral.Type {
+            codec.hash = { $0.elementsEqual([0]) ? 0 : ReplyHash.of($0) }
+        }
         return codec as? OutputCodec
     }
 }

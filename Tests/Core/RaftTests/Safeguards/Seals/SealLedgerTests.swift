@@ -71,6 +71,8 @@ struct SealLedgerTests {
     @Test("A reply that gains a nil keeps its hash")
     func gainsNil() throws {
         #expect(try hash(["a": 1, "b": nil] as [String: Int?]) == hash(["a": 1]))
+        let optional = try #require(OutputCodec<Int?>.found)
+        #expect(optional.encode(nil).withUnsafeBytes(optional.hash) == [UInt8]().withUnsafeBytes(ReplyHash.of))
         #expect(try hash(Int?.none) == [UInt8]().withUnsafeBytes(ReplyHash.of))
     }
 
