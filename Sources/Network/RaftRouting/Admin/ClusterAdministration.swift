@@ -140,7 +140,8 @@ extension ClusterAdministration {
 
     /// Ends a stop of writes, if there is one. Needs a certificate of role `admin`.
     package func resumeWrites(timeout: Duration? = nil) async throws(RaftClientError) {
-        try await router.call(ClientMethods.resumeWrites, [], isRead: false, timeout) { _ in }
+        // It is safe to repeat. As a write, a last attempt that ran out of time would hide the leader's refusal.
+        try await router.call(ClientMethods.resumeWrites, [], isRead: true, timeout) { _ in }
     }
 
     /// Returns the sessions in the state of one node. Needs a certificate of role `admin`, but no leader.
