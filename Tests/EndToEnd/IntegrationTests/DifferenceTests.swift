@@ -166,9 +166,11 @@ struct DifferenceTests {
         let actors = areHosts ? ["a", try await cluster.distantActor()] : ["a"]
         for actor in actors {
             try await cluster.answer(to: "roll", on: actor)
+            let group = areHosts ? " --group \(try await cluster.group(of: actor))" : ""
             // A handover seals the answers.
-            try await cluster.until(
-                "leader transfer" + (areHosts ? " --group \(try await cluster.group(of: actor))" : ""))
+            try await cluster.until("leader transfer" + group)
+            // The replay must check the seal although its first run has a later configuration.
+            try await cluster.until("leader prefer 1 never" + group)
         }
         for id in 1...3 { try await cluster.stop(id, with: SIGKILL) }
         for id in 1...3 { try cluster.start(id, face: id) }

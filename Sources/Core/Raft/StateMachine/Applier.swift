@@ -538,7 +538,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         seals.add(replies: hasReplies ? sessions.replyHashes : [], messages: takeSentMessages?(&machine) ?? [])
         if !wasSealing {
             // Seals begin after the entry that has raised the version, wherever the runs end.
-            seals.forget(through: clusterVersion >= .seals ? configuration?.id.index ?? lastApplied : lastApplied)
+            let raise = entries.flatMap(\.configurations).first { entry in
+                let version = (try? ClusterConfiguration(decoding: entry.payload))?.policy.version
+                return version ?? .first >= .seals
+            }
+            seals.forget(through: raise?.id.index ?? lastApplied)
         }
         seals.readNotes(in: entries, of: self)
         seals.report(to: node)
