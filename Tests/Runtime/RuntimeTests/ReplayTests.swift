@@ -23,6 +23,15 @@ private struct Labelled: StateMachine, Codable {
     }
 }
 
+/// Has the state of a `Counter`, but other replies.
+private struct Rounding: StateMachine, Codable {
+    var total = 0
+    mutating func apply(_ command: Counter.Add, at id: LogID) -> Int {
+        total += command.amount
+        return total / 10
+    }
+}
+
 /// Has a large state, and adds `factor` times the amount.
 private struct Bulky: StateMachine, Codable {
     static let factor = Locked(1)
@@ -201,6 +210,20 @@ struct ReplayTests {
         let replay = try replayRaftDirectory(lab.data(1)) { Counter() }
         #expect(replay.state.total == 1 && replay.comparedEntry != nil && replay.entryCount > 1)
         #expect(try await add(Counter()) == 2)
+    }
+
+    @Test("A replay of a directory finds a changed reply")
+    func changedReply() async throws {
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: "127.0.0.1:0", tls: lab.files(1),
+            members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger
+        ) { node in
+            let id = try await node.writeWithID(.init(amount: 1)).id
+            // The seal follows.
+            try await node.until { $0.lastApplied > id.index }
+        }
+        let error = #expect(throws: RaftError.self) { try replayRaftDirectory(lab.data(1)) { Rounding() } }
+        #expect(error?.message.contains("does not give the leader's answer") == true)
     }
 
     @Test("A replay of a directory lists the effects that would run")

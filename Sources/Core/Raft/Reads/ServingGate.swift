@@ -76,6 +76,8 @@ package final class ServingGate: Sendable {
         }
     }
 
+    var difference: StateDifference? { wanted.withLock { $0.difference } }
+
     /// Why the node serves nothing; nil if it serves.
     package var reason: String? { isOpen ? nil : obstacle }
 
@@ -83,7 +85,7 @@ package final class ServingGate: Sendable {
         if let removal = wanted.withLock({ $0.removal }) {
             return removal.isContradicted ? NodeState.textOfContradiction : "it was removed from the cluster"
         }
-        if let difference = wanted.withLock({ $0.difference }) { return difference.reason(of: id) }
+        if let difference { return difference.reason(of: id) }
         if let hold = wanted.withLock({ $0.hold }) { return hold }
         if let text = explanation.withLock({ $0 }) { return text }
         let floor = floor.load(ordering: .acquiring)

@@ -401,8 +401,9 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
 
     private func ended(_ attempt: SchedulerRules.Attempt, in term: Term, _ error: (any Error)?) {
         let (now, failure) = (loop.now, error.map { "\($0)" })
-        // The handler's own call has to wait for a rollout or a quarantine. Its work outside may have succeeded.
-        let isExcused = (error as? any CallFailure).map { $0.needsUpgrade || $0.isHeld } ?? false
+        // The handler's own call has to wait for a rollout, a quarantine or a stop of writes. Its work outside may have succeeded.
+        let isStopped = error != nil && node?.withStatus { $0.writeStop != nil } == true
+        let isExcused = isStopped || (error as? any CallFailure).map { $0.needsUpgrade || $0.isHeld } ?? false
         let pause = state.withLock { state -> Duration? in
             guard state.term == term,
                 let pause = state.rules?.ended(attempt, failure: failure, isExcused: isExcused, now: now)

@@ -62,7 +62,18 @@ package struct TrialReplay {
         if applied < end { applier.apply(CommittedRun(first: applied.next, through: end, entries: nil, calls: [])) }
         loop.run()
         if let failure = applier.onLoop({ $0.failure }) { throw failure }
-        return (applier.onLoop { Taken(machine: $0.machine) }.machine, findings.warnings)
+        var warnings = findings.warnings
+        if let difference = applier.gate.difference {
+            let text = "this program \(difference.text)"
+            guard settings.acceptsChangedReplay else {
+                throw RaftError(
+                    .stateMachine,
+                    "\(text). Let the change wait for a version, or set acceptsChangedReplay: see docs/library/change-your-program.md"
+                )
+            }
+            warnings.append(text)
+        }
+        return (applier.onLoop { Taken(machine: $0.machine) }.machine, warnings)
     }
 
     private struct Taken<Machine>: @unchecked Sendable {

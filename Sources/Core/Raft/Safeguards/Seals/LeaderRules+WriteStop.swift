@@ -94,7 +94,6 @@ extension LeaderRules {
         let last = state.seals.copyThrough
         switch stop.end {
         case .copy:
-            guard state.snapshots.isEnabled else { return true }
             return state.snapshots.newest?.last.index ?? 0 >= last && isHeldByQuorum(through: last, copies, state)
         case .otherBuild(let earlier):
             // A member that is still closed would stop the writes again, and then under the new build.
@@ -139,7 +138,7 @@ extension LeaderRules {
     /// Whether a voter may yet turn out to have the sealed state, and could then take over.
     private func mayMatch(_ peer: Progress, _ state: borrowing NodeState) -> Bool {
         // A closed member that asks for no snapshot is restoring one.
-        if peer.facts.isClosed { return peer.facts.neededState == nil && state.snapshots.isEnabled }
+        if peer.facts.isClosed { return peer.facts.neededState == nil }
         return !peer.facts.isTrapped && peer.nextIndex > state.log.purged.index
     }
 

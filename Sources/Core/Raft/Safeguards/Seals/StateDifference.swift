@@ -8,15 +8,22 @@ package struct StateDifference: Hashable, Sendable {
     package var isFromOtherBuild = false
     /// Whether a start could not find it again, so that it is recorded on disk.
     var outlastsRestart = false
+    /// False if the state machine makes no snapshots.
+    var isRepairable = true
 
     package init(_ text: String) { self.text = text.cut(toBytes: Self.maximumTextBytes) }
 
     /// That of a member that starts with such a record.
     static let recorded = StateDifference("had another state than the others before its start")
 
+    fileprivate static let waysWithoutSnapshots =
+        "Without snapshots no member can take another's state: start the earlier build, or a corrected one with acceptsChangedReplay"
+
     /// Why a member serves nothing, with the ways on.
     func reason(of member: NodeID) -> String {
-        "it \(text), and waits for the state of a member that matches. If no voter does, start the missing member or the earlier build, or give up the answers that differ with `raft held accept \(member)`"
+        guard isRepairable else { return "it \(text). \(Self.waysWithoutSnapshots)" }
+        return
+            "it \(text), and waits for the state of a member that matches. If no voter does, start the missing member or the earlier build, or give up the answers that differ with `raft held accept \(member)`"
     }
 }
 
@@ -25,6 +32,8 @@ extension NodeState {
 
     /// A later reason replaces the earlier one.
     mutating func close(for found: StateDifference, _ effects: inout Effects) {
+        var found = found
+        found.isRepairable = snapshots.isEnabled
         difference = found
         let advice =
             settings.environment.trustsMajority
@@ -56,6 +65,7 @@ extension NodeState {
             return RaftError(
                 .invalidConfiguration, "the state of node \(me) is not known to differ, so it needs no acceptance")
         }
+        guard snapshots.isEnabled else { return RaftError(.snapshotFailed, StateDifference.waysWithoutSnapshots) }
         guard isVoter else { return RaftError(.notAVoter, "node \(me) is a learner; accept the state of a voter") }
         if hasAcceptance { return RaftError(.changeInProgress, "the state of node \(me) is already being accepted") }
         guard repair != .waiting else { return nil }

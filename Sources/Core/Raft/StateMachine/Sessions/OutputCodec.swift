@@ -47,16 +47,25 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         if Known.self is any ExpressibleByNilLiteral.Type {
             codec.hash = { $0.elementsEqual([0]) ? 0 : ReplyHash.of($0) }
         }
+        if Known.self is any Codable.Type || Known.self is AnyClass { codec.ignoreObjects() }
         return codec as? OutputCodec
+    }
+
+    /// Outputs are encoded at the end of a run, when later commands may have changed an object. Runs end elsewhere on each
+    /// member, so such an output is not hashed.
+    fileprivate mutating func ignoreObjects() {
+        if TypeShape.of(Output.self).holdsObjects { hash = { _ in 0 } }
     }
 }
 
 private func cbor<Value: Codable>(_: Value.Type) -> Any {
-    OutputCodec<Value> { value, bytes in
+    var codec = OutputCodec<Value> { value, bytes in
         write(value, as: .output, into: &bytes)
     } decode: { bytes in
         try read(Value.self, as: .output, from: bytes)
     }
+    codec.ignoreObjects()
+    return codec
 }
 
 /// An output that contains another one, and so needs the codec of that.
@@ -69,7 +78,7 @@ package protocol ComposedOutput {
 extension Result: ComposedOutput where Failure: Codable {
     package static var codec: Any? {
         guard let success = OutputCodec<Success>.found else { return nil }
-        return OutputCodec<Self> { result, bytes in
+        var codec = OutputCodec<Self> { result, bytes in
             switch result {
             case .success(let value):
                 bytes.append(0)
@@ -85,5 +94,7 @@ extension Result: ComposedOutput where Failure: Codable {
             default: throw RaftError(.corrupt, "\(bytes.count) bytes are no \(Self.self)")
             }
         }
+        if Success.self is any Codable.Type { codec.ignoreObjects() }
+        return codec
     }
 }

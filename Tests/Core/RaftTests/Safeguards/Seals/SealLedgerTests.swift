@@ -76,6 +76,17 @@ struct SealLedgerTests {
         #expect(try hash(Int?.none) == [UInt8]().withUnsafeBytes(ReplyHash.of))
     }
 
+    @Test("An output with an object is not hashed, because later commands can change it")
+    func objects() throws {
+        final class Account: Codable { var balance = 0 }
+        func isHashed<Output>(_: Output.Type) throws -> Bool {
+            let codec = try #require(OutputCodec<Output>.found)
+            return [UInt8(1)].withUnsafeBytes(codec.hash) != [UInt8(2)].withUnsafeBytes(codec.hash)
+        }
+        #expect(try !isHashed([Account].self))
+        #expect(try isHashed([String: [Int]].self) && isHashed(Int?.self) && isHashed(String.self))
+    }
+
     @Test("The hash never changes, and any bytes have one")
     func stable() throws {
         #expect(try hash(["a": [1, 2, 3]]) == 0x0BFC_FCC9_284E_ABC1)

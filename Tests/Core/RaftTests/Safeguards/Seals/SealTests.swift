@@ -206,6 +206,16 @@ struct SealTests {
         #expect(lab.leader?.status.writeStop != nil)
     }
 
+    @Test("Without snapshots, the way on is another build")
+    func noSnapshots() {
+        let desk = Desk(FollowerRules(), term: 2, log: [1, 2])
+        desk.state.snapshots = SnapshotState(builder: Incarnation(rawValue: 1), isEnabled: false, now: desk.now)
+        let caller = Caller()
+        desk.step([.local(.seals(.differs(StateDifference("differs")))), .admin(.acceptState(caller.completion))])
+        let reason = desk.state.difference?.reason(of: 1)
+        #expect(reason?.contains("acceptsChangedReplay") == true && caller.error?.code == .snapshotFailed)
+    }
+
     @Test("A closed member may stop, but not the only one that matches")
     func mayStop() {
         var members = [1, 2, 3].map { StopRules.Member($0) }
