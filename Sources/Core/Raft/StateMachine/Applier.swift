@@ -56,6 +56,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private var isOpen = false
     private var isClosed = false
     private(set) var failure: RaftError?
+    /// What a state that is known to differ has thrown. Nothing more is applied, but another state may replace it.
+    private var failureOfWrongState: RaftError?
     /// The number of installed snapshots. A result that belongs to an earlier one is ignored.
     private var installs = 0
     private(set) var isInstalling = false
@@ -183,9 +185,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let first = lastAppliedID.index.next
         let through = min(last, runEnd(from: first))
         let batch = try reader.readNow(from: first, through: through, maximumBytes: settings.maximumApplyBytes)
-        let end = appliedMembers?.runEnd(in: [batch], notBeyond: through) ?? through
-        apply([batch.prefix(through: end) ?? batch], calls: [], mayWait: mayWait)
-        if let failure { throw failure }
+        let end = runEnd(in: [batch], notBeyond: through)
+        if failureOfWrongState == nil { apply([batch.prefix(through: end) ?? batch], calls: [], mayWait: mayWait) }
+        if let failure = failure ?? failureOfWrongState { throw failure }
     }
 
     private func receive(_ event: ApplierEvents.Event) {
@@ -242,6 +244,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .digestState: if isOpen, isRunning { digester.digest(in: self) }
             case .seal(let term, let wanted): if isOpen, isRunning { seals.seal(in: term, reaching: wanted, of: self) }
             case .acceptState(let index):
+                if let failureOfWrongState { fail(failureOfWrongState) }
                 seals.accept(through: index)
                 node.post(.local(.seals(.accepted)))
             case .sweepSessions: if isOpen, isRunning { sessions.sweep(in: self) }
@@ -367,6 +370,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             return fail(RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
         }
         if shortage != nil { endShortage() }
+        failureOfWrongState = nil
         isInstalling = false
         lastApplied = manifest.last.index
         lastAppliedID = manifest.last
@@ -394,7 +398,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     // MARK: Applying
 
     private func applyAll() {
-        while failure == nil, !isLoading, !isInstalling, !isClosed, !isPaused, let run = runs.first {
+        while failure == nil, failureOfWrongState == nil, !isLoading, !isInstalling, !isClosed, !isPaused,
+            let run = runs.first
+        {
             guard applyTime < maximumApplyTime else { return continueLater() }
             if trapped.hasUndecided, trapped.waits(before: run.first, in: self) { return }
             guard let entries = run.entries else {
@@ -406,8 +412,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 return
             }
             runs.removeFirst()
-            let limit = runEnd(from: run.first)
-            let end = appliedMembers?.runEnd(in: entries, notBeyond: limit) ?? limit
+            let end = runEnd(in: entries, notBeyond: runEnd(from: run.first))
             if run.through > end {
                 let (now, later) = run.cut(through: end)
                 runs.prepend(later)
@@ -426,6 +431,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
         let end = min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
         return trapped.nextIndex.map { min(end, max($0.previous, first)) } ?? end
+    }
+
+    /// A seal ends its run, so that a state is known to differ before later commands can fail on it.
+    private func runEnd(in entries: [EntryBatch], notBeyond limit: LogIndex) -> LogIndex {
+        let end = appliedMembers?.runEnd(in: entries, notBeyond: limit) ?? limit
+        return seals.firstNote(in: entries, before: end) ?? end
     }
 
     private func continueLater() {
@@ -503,7 +514,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             return
         } catch {
             for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
-            fail(RaftError(.stateMachine, reason(error, first.firstIndex, through.index)))
+            let thrown = RaftError(.stateMachine, reason(error, first.firstIndex, through.index))
+            if gate.isOutvoted, settings.sealsAnswers, builder != nil {
+                failureOfWrongState = thrown
+            } else {
+                fail(thrown)
+            }
             return
         }
         if shortage != nil { endShortage() }

@@ -79,10 +79,15 @@ struct ReplayChecker {
         return try applier.reader.readNow(from: last, through: last, maximumBytes: 1).last == mark.entry
     }
 
-    private func replay(to mark: ReplayMark, in applier: isolated some ApplierContext) throws(RaftError) {
+    /// Returns false if a state that has failed a seal cannot go on. The node then starts closed.
+    private func replay(to mark: ReplayMark, in applier: isolated some ApplierContext) throws(RaftError) -> Bool {
         while applier.lastAppliedID.index < mark.entry.index {
-            try applier.applyFromLog(notBeyond: mark.entry.index, mayWait: false)
+            do { try applier.applyFromLog(notBeyond: mark.entry.index, mayWait: false) } catch {
+                guard applier.failure == nil, applier.gate.isOutvoted else { throw error }
+                return false
+            }
         }
+        return true
     }
 
     /// Returns a warning about a difference that is accepted, and throws for any other.
@@ -91,8 +96,7 @@ struct ReplayChecker {
     {
         let first = applier.lastAppliedID.index.next
         guard let before = fingerprint(in: applier) else { return nil }
-        try replay(to: mark, in: applier)
-        guard let after = fingerprint(in: applier) else { return nil }
+        guard try replay(to: mark, in: applier), let after = fingerprint(in: applier) else { return nil }
         let fields = after.differences(from: mark.state, start: before)
         check.state.withLock { $0.compared = mark.entry }
         guard !fields.isEmpty else { return nil }
@@ -118,8 +122,7 @@ struct ReplayChecker {
     /// Replays the log now, and compares a copy of the state on the snapshots' thread.
     private func compareLater(with mark: ReplayMark, in applier: isolated some ApplierContext) throws(RaftError) {
         let first = applier.lastAppliedID.index.next
-        try replay(to: mark, in: applier)
-        guard let builder = applier.builder else { return }
+        guard try replay(to: mark, in: applier), let builder = applier.builder else { return }
         // Only an independent copy gets here.
         nonisolated(unsafe) let copy: any StateMachine = applier.machine
         let isReplicated = applier.settings.sealsAnswers

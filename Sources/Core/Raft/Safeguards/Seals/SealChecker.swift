@@ -67,6 +67,18 @@ final class SealChecker {
     /// Drops the parts of entries that no seal will cover.
     func forget(through index: LogIndex) { ledger.forget(through: index) }
 
+    /// The first entry with a note; nil if there is none before `end`.
+    func firstNote(in entries: [EntryBatch], before end: LogIndex) -> LogIndex? {
+        guard readsNotes else { return nil }
+        for batch in entries where batch.mayHoldBlanks {
+            for position in 0..<min(batch.count, end.distance(above: batch.firstIndex))
+            where batch.kind(at: position) == .blank && SealNote(batch[position].payload) != nil {
+                return batch.id(at: position).index
+            }
+        }
+        return nil
+    }
+
     /// Reads the notes of a run that was just applied, and closes the replica if it differs.
     func readNotes(in entries: [EntryBatch], of applier: isolated some ApplierContext) {
         guard readsNotes else { return }

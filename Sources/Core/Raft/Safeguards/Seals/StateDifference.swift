@@ -70,6 +70,8 @@ extension NodeState {
         if hasAcceptance { return RaftError(.changeInProgress, "the state of node \(me) is already being accepted") }
         guard repair != .waiting else { return nil }
         return RaftError(
-            .changeInProgress, "node \(me) is taking a matching state from another member; see its status")
+            .changeInProgress,
+            "node \(me) has got a matching state from another member. If it cannot restore that, update it; or restart it, and then accept its own"
+        )
     }
 }

@@ -21,6 +21,8 @@ final class SealLab {
         enum Command: ReplicatedCommand, Codable {
             case claim(worker: String)
             case list
+            /// Throws for a job that is still open.
+            case finish(job: Int)
         }
 
         private enum CodingKeys: CodingKey { case open, owners, noise }
@@ -31,7 +33,8 @@ final class SealLab {
         var noise = 0
         var build = Build()
 
-        mutating func apply(_ command: Command, at id: LogID) -> [Int] {
+        mutating func apply(_ command: Command, at id: LogID) throws -> [Int] {
+            if case .finish(let job) = command, open.contains(job) { throw RaftError(.stateMachine, "impossible") }
             guard case .claim(let worker) = command else { return Array(owners.values) }
             let job = open.remove(at: build.position)
             owners[worker] = job

@@ -84,6 +84,18 @@ struct SealTests {
         #expect(try lab.claim() == nil)
     }
 
+    @Test("A command that only a wrong state fails on does not end its member")
+    func throwsWhenWrong() throws {
+        let lab = try SealLab([usual, usual, second])
+        lab.kill(3)
+        try lab.claim()
+        lab.pass(.seconds(1))
+        _ = try lab.write(.finish(job: 0), at: 1).get()
+        try lab.start(3, second)
+        lab.pass(.seconds(5))
+        #expect(try lab.allKeepLedger())
+    }
+
     @Test("A handover seals the answers of the last moment")
     func handover() throws {
         let lab = try SealLab([usual, second, second])
