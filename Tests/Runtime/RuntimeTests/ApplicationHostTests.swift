@@ -227,10 +227,17 @@ struct ApplicationHostTests {
         #expect(late?.code == .wrongDirectory)
         try Data("damaged".utf8).write(to: URL(fileURLWithPath: lab.data(1) + "/applied"))
         try await host(factor: 2, configure: release(2)) { host in
+            try await eventually("the seal fails", limit: patience) { try host.group("b").status.closure != nil }
+        }
+        #expect(lab.warnings.withLock { $0.contains { $0.contains("cannot check") } })
+        let accepting = { (configuration: inout Configuration) in
+            release(2)(&configuration)
+            configuration.acceptsChangedReplay = true
+        }
+        try await host(factor: 2, configure: accepting) { host in
             let total = try await host.client(of: "b").query(Till.Total(), timeout: patience)
             #expect(total == 6)
         }
-        #expect(lab.warnings.withLock { $0.contains { $0.contains("cannot check") } })
     }
 
     @Test("A clean stop makes a snapshot")

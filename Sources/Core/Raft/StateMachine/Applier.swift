@@ -185,8 +185,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let first = lastAppliedID.index.next
         let through = min(last, runEnd(from: first))
         let batch = try reader.readNow(from: first, through: through, maximumBytes: settings.maximumApplyBytes)
-        let end = runEnd(in: [batch], notBeyond: through)
-        if failureOfWrongState == nil { apply([batch.prefix(through: end) ?? batch], calls: [], mayWait: mayWait) }
+        // A log may have a seal after each command, and reading again for each run would take quadratic time.
+        var rest = Optional(batch)
+        while let entries = rest, failure == nil, failureOfWrongState == nil {
+            let end = runEnd(in: [entries], notBeyond: min(through, runEnd(from: entries.firstIndex)))
+            apply([entries.prefix(through: end) ?? entries], calls: [], mayWait: mayWait)
+            rest = lastAppliedID.index == end ? entries.suffix(from: end.next) : nil
+        }
         if let failure = failure ?? failureOfWrongState { throw failure }
     }
 

@@ -16,7 +16,7 @@ struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
         "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "ReadRevocations",
-        "PushSnapshot", "Held", "AcceptState", "ResumeWrites",
+        "PushSnapshot", "Held", "ResumeWrites",
     ]
 
     let lab: ServiceLab
@@ -47,7 +47,8 @@ struct ServingGateTests {
                 timeout: .seconds(60))
             let methods = service.methods.filter { $0.purpose == purpose && $0.roles.contains(role) }
             #expect(methods.count > 8)
-            for method in methods {
+            // An acceptance would open the member.
+            for method in methods where !method.name.hasSuffix("/AcceptState") {
                 var status: RPCStatus?
                 do throws(RPCStatus) { _ = try await connection.call(method, [], timeout: .seconds(60)) } catch {
                     status = error

@@ -115,6 +115,9 @@ package enum StopRules {
             if let fault = member.fault { parts.append("\(noun) \(member.id) \(fault)") }
             if member.awaitsVote { parts.append("\(noun) \(member.id) waits for its vote") }
         }
+        if group.members.contains(where: { $0.onlyDiffers && !stopping.contains($0.id) }) {
+            parts.append("if a release changes results on purpose, pause the writes until all members run it")
+        }
         return parts.joined(separator: "; ")
     }
 
