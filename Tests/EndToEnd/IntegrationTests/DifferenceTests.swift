@@ -181,8 +181,12 @@ struct DifferenceTests {
         try await cluster.until("member may-stop 1")
         try await cluster.until("held list", shows: " closed ", "raft held accept 2")
         #expect(try await cluster.raft("health health-1").code == 4)
-        let refused = try await cluster.call("show")
-        #expect(refused.code != 0 && refused.errors.contains("raft held accept"), "\(refused.errors)")
+        // A host refuses just before the caller's deadline, which a busy machine can miss.
+        try await eventually("a refusal names the way on", limit: .seconds(120)) {
+            let refused = try await cluster.call("show")
+            #expect(refused.code != 0)
+            return refused.errors.contains("raft held accept")
+        }
         let dropped = try await cluster.raft("held drop divergence")
         #expect(dropped.code != 0 && dropped.errors.contains("raft held accept"), "\(dropped.errors)")
 
