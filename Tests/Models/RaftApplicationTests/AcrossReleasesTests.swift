@@ -33,6 +33,20 @@ private struct RenamedList: Quota {
     mutating func use(_ count: Int) { left -= count }
 }
 
+/// Encodes a list in its own place.
+private struct Cart<Item: Codable & Sendable>: Codable {
+    var items: [Item] = []
+    init() {}
+    init(from decoder: any Decoder) throws { items = try [Item](from: decoder) }
+    func encode(to encoder: any Encoder) throws { try items.encode(to: encoder) }
+}
+
+private struct Buyer<Item: Codable & Sendable>: Quota {
+    var left = 100
+    var cart = Cart<Item>()
+    mutating func use(_ count: Int) { left -= count }
+}
+
 private struct Card: Quota { static let kind = "card" }
 
 private enum WithCards: ActorService {
@@ -76,5 +90,16 @@ struct AcrossReleasesTests {
         let old = try state(Quotas<Tagged>.self, Tagged.self)
         #expect(!areCompared(old, try state(Quotas<RenamedList>.self, RenamedList.self)))
         #expect(!areCompared(old, old, accepts: true))
+    }
+
+    @Test("A nil set deep inside a wrapper changes how its list is hashed, so those releases are not compared")
+    func wrapped() throws {
+        struct Item: Codable { var price: Int }
+        struct TaggedItem: Codable {
+            var price: Int
+            var tags: Set<String>?
+        }
+        let old = try state(Quotas<Buyer<Item>>.self, Buyer<Item>.self)
+        #expect(!areCompared(old, try state(Quotas<Buyer<TaggedItem>>.self, Buyer<TaggedItem>.self)))
     }
 }

@@ -98,6 +98,13 @@ extension ActorGroup.Command {
     }
 }
 
+extension ActorGroup.Output: ErasedOutput {
+    package var hashOfPairs: UInt64 {
+        guard case .value(let value) = content else { return 0 }
+        return ReplyPairs.hash(of: value)
+    }
+}
+
 extension ActorGroup.Output {
     var programValue: any Sendable {
         switch content {

@@ -53,6 +53,7 @@ extension HostedOutput: ComposedOutput {
             }
         }
         codec.hash = { own.hash(Envelope.value(ofOutput: $0)) }
+        if let hash = own.hashOfPairs { codec.hashOfPairs = { $0.value.map(hash) ?? 0 } }
         return codec
     }
 }

@@ -212,6 +212,16 @@ struct CBORDraft: ~Copyable {
         sparePending = pending
     }
 
+    /// The final bytes of a part. The draft can be used on.
+    func finalBytes(of content: Content) -> [UInt8] {
+        var result = UniqueBuffer<UInt8>()
+        var pending = UniqueBuffer<Pending>()
+        _ = write(content, into: &result, pending: &pending)
+        var bytes: [UInt8] = []
+        result.copy(0..<result.count, to: &bytes)
+        return bytes
+    }
+
     /// Returns the number of levels.
     ///
     /// - Parameter pending: The members that are still to be written, the next one last. Empty before and after.

@@ -8,6 +8,8 @@ final class CBOREncoder: Encoder {
         fileprivate var pool: CoderPool<CBOREncoder>
         /// Set while a snapshot is made.
         fileprivate var originals: LargeCollections?
+        /// Set while a reply is hashed.
+        fileprivate(set) var pairs: ReplyPairs?
         let maximumDepth: Int
         /// NaN is not equal to itself, so a machine that compares it would never find it again.
         let refusesNaN: Bool
@@ -90,20 +92,24 @@ final class CBOREncoder: Encoder {
 
     /// Appends the bytes of a value, or nothing if it throws.
     ///
-    /// - Parameter originals: gets the large collections in the value.
+    /// - Parameters:
+    ///   - originals: gets the large collections in the value.
+    ///   - pairs: gets the pairs of the dictionaries that become lists.
     /// - Throws: ``CBOR/TooDeep`` for a value that the decoder would refuse with the same maximum depth.
     static func encode<Value: Encodable>(
         _ value: Value, into bytes: inout [UInt8], refusesNaN: Bool, maximumDepth: Int, for json: JSONWriter? = nil,
-        originals: LargeCollections? = nil
+        originals: LargeCollections? = nil, pairs: ReplyPairs? = nil
     ) throws {
         let isPooled = TypeForm(of: Value.self).isPlainData
-        let place = json == nil && originals == nil ? Spare.place(refusesNaN: refusesNaN, isPooled: isPooled) : nil
+        let isUsual = json == nil && originals == nil && pairs == nil
+        let place = isUsual ? Spare.place(refusesNaN: refusesNaN, isPooled: isPooled) : nil
         let spare: Spare
         if let used = place?.take(), used.whole.maximumDepth == maximumDepth {
             spare = used
         } else {
             spare = Spare(Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json, isPooled: isPooled))
             spare.whole.originals = originals
+            spare.whole.pairs = pairs
         }
         defer { extendLifetime(spare) }
         try spare.whole.write(value, into: &bytes)

@@ -1,9 +1,13 @@
 /// Collections whose order differs from process to process. Their elements are written in the order of their bytes.
 protocol HashOrdered {
+    /// Whether it is written as a list of keys and values in turn.
+    static var listsPairs: Bool { get }
     func sortedContent(by encoder: CBOREncoder) throws -> CBORDraft.Content
 }
 
 extension Set: HashOrdered where Element: Encodable {
+    static var listsPairs: Bool { false }
+
     func sortedContent(by encoder: CBOREncoder) throws -> CBORDraft.Content {
         var elements: [(key: CBORDraft.Content, value: CBORDraft.Content?)] = []
         elements.reserveCapacity(count)
@@ -13,12 +17,20 @@ extension Set: HashOrdered where Element: Encodable {
 }
 
 extension Dictionary: HashOrdered where Key: Encodable, Value: Encodable {
+    static var listsPairs: Bool { !(Key.self is any CodingKeyRepresentable.Type) }
+
     /// As the standard library encodes it: a map for keys such as `String` and `Int`, else keys and values in turn.
     func sortedContent(by encoder: CBOREncoder) throws -> CBORDraft.Content {
-        guard Key.self is any CodingKeyRepresentable.Type else {
+        if Self.listsPairs {
             var pairs: [(key: CBORDraft.Content, value: CBORDraft.Content?)] = []
             pairs.reserveCapacity(count)
             for (key, value) in self { pairs.append((try encoder.element(key), try encoder.element(value))) }
+            if let hash = encoder.whole.pairs {
+                for case (let key, let value?) in pairs {
+                    let key = encoder.whole.draft.finalBytes(of: key)
+                    hash.add(key: key, value: encoder.whole.draft.finalBytes(of: value))
+                }
+            }
             return encoder.whole.draft.sortedList(pairs)
         }
         var members = CBORDraft.Members()

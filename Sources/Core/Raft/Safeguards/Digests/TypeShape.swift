@@ -7,6 +7,8 @@ package final class TypeShape: Sendable {
     let orderSignature: UInt64
     /// Whether a copy of a value may change together with the original.
     let holdsObjects: Bool
+    /// Whether it has a dictionary that is encoded as a list, at any depth.
+    let holdsListedPairs: Bool
     private let isPlainData: Bool
     /// Whether it is a collection whose order may differ from process to process.
     let isUnordered: Bool
@@ -82,10 +84,13 @@ package final class TypeShape: Sendable {
         var seen = Set<ObjectIdentifier>()
         var (signature, holdsObjects) = (UInt64(0), false)
         var orderSignature: UInt64 = 0
-        var holdsUnordered = false
+        var holdsListedPairs = false
+        var unordered: [Any.Type] = []
+        var owners: [ObjectIdentifier: [Any.Type]] = [:]
         while seen.count < Self.maximumTypeCount, let type = waiting.popLast() {
             guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
-            holdsUnordered = holdsUnordered || Self.isUnordered(type)
+            if Self.isUnordered(type) { unordered.append(type) }
+            if (type as? any HashOrdered.Type)?.listsPairs == true { holdsListedPairs = true }
             if [.object, .existential, .constrainedExistential].contains(TypeField.Kind(of: type)) {
                 holdsObjects = true
                 guard type is any Encodable.Type else { continue }
@@ -95,13 +100,15 @@ package final class TypeShape: Sendable {
             for field in fields {
                 signature = StableHash.mix(signature, StableHash.of(field.name))
                 waiting.append(field.type)
+                owners[ObjectIdentifier(field.type), default: []].append(type)
             }
         }
         self.signature = signature
-        self.orderSignature = orderSignature
+        self.orderSignature = orderSignature &+ Self.signature(ofWrappersOf: unordered, owners: owners)
+        self.holdsListedPairs = holdsListedPairs
         self.holdsObjects = holdsObjects || !waiting.isEmpty
         isUnordered = Self.isUnordered(root)
-        mayWrapUnordered = holdsUnordered && TypeField.Kind(of: root) != .optional && !(root is any Collection.Type)
+        mayWrapUnordered = !unordered.isEmpty && Self.mayWrap(root)
         let properties = [.structure, .object].contains(TypeField.Kind(of: root)) ? TypeField.all(of: root) : []
         let ordered = properties.filter { !Self.isUnordered($0.type) }
         orderedProperties = ordered.count == properties.count ? nil : Set(ordered.map(\.name))
@@ -121,6 +128,28 @@ package final class TypeShape: Sendable {
     private static func namesDecidingOrder(among fields: [TypeField]) -> [String] {
         guard fields.contains(where: { isUnordered($0.type) }) else { return [] }
         return fields.filter { !isUnordered($0.type) && !isSingleValue($0.type) }.map(\.name)
+    }
+
+    private static func mayWrap(_ type: Any.Type) -> Bool {
+        TypeField.Kind(of: type) != .optional && !(type is any Collection.Type)
+    }
+
+    /// A set at any depth decides whether the order of a list counts that a type encodes in its own place. So a release that
+    /// adds one may change the digest, even if the set is nil.
+    private static func signature(ofWrappersOf unordered: [Any.Type], owners: [ObjectIdentifier: [Any.Type]]) -> UInt64
+    {
+        var waiting = unordered
+        var seen = Set<ObjectIdentifier>()
+        var signature: UInt64 = 0
+        while let type = waiting.popLast() {
+            guard seen.insert(ObjectIdentifier(type)).inserted else { continue }
+            waiting += owners[ObjectIdentifier(type)] ?? []
+            let fields = mayWrap(type) ? contents(of: type) : []
+            // The others count through `namesDecidingOrder`.
+            guard !fields.contains(where: { isUnordered($0.type) }) else { continue }
+            for field in fields where !isSingleValue(field.type) { signature &+= ~StableHash.of(field.name) }
+        }
+        return signature
     }
 
     private static func isSingleValue(_ type: Any.Type) -> Bool {

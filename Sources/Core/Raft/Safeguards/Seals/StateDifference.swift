@@ -23,7 +23,7 @@ package struct StateDifference: Hashable, Sendable {
     func reason(of member: NodeID) -> String {
         guard isRepairable else { return "it \(text). \(Self.waysWithoutSnapshots)" }
         return
-            "it \(text), and waits for the state of a member that matches. If no voter does, start the missing member or the earlier build, or give up the answers that differ with `raft held accept \(member)`"
+            "it \(text), and waits for the state of a member that matches. If no voter does, start the missing member or the build that has answered, or give up the answers that differ with `raft held accept \(member)`"
     }
 }
 

@@ -132,6 +132,7 @@ final class AppliedSessions<Machine: StateMachine> {
         var encoded = exchange(&self.encoded, with: [])
         var buffer = exchange(&self.buffer, with: ReplyBuffer())
         let hash = sealsAnswers ? codec?.hash : nil
+        let hashOfPairs = codec?.hashOfPairs
         var hashes = exchange(&replyHashes, with: [])
         hashes.removeAll(keepingCapacity: hashes.capacity <= 4 * outputCount)
         for step in run.steps {
@@ -141,7 +142,10 @@ final class AppliedSessions<Machine: StateMachine> {
             failedCommand.mark(step.id)
             encoded.removeAll(keepingCapacity: true)
             append(outputs[place], &encoded)
-            if let hash { hashes.append(SealPart(encoded.withUnsafeBytes(hash), in: step.id.index)) }
+            if let hash {
+                let value = encoded.withUnsafeBytes(hash) &+ (hashOfPairs?(outputs[place]) ?? 0)
+                hashes.append(SealPart(value, in: step.id.index))
+            }
             if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
             buffer.append(encoded, to: request, output: place)
         }

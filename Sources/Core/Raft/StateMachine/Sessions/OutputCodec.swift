@@ -5,6 +5,8 @@ package struct OutputCodec<Output>: @unchecked Sendable {
     package let decode: (ArraySlice<UInt8>) throws -> Output
     /// Hashes an encoded output for a ``Seal``.
     package var hash: (UnsafeRawBufferPointer) -> UInt64 = ReplyHash.of
+    /// What the bytes do not show; see ``ReplyPairs``. Nil if that is always 0.
+    package var hashOfPairs: ((Output) -> UInt64)?
 
     package init(
         append: @escaping (Output, inout [UInt8]) -> Void, decode: @escaping (ArraySlice<UInt8>) throws -> Output
@@ -47,8 +49,18 @@ package struct OutputCodec<Output>: @unchecked Sendable {
         if Known.self is any ExpressibleByNilLiteral.Type {
             codec.hash = { $0.elementsEqual([0]) ? 0 : ReplyHash.of($0) }
         }
+        func erased<Same: ErasedOutput>(_: Same.Type) -> (Known) -> UInt64 {
+            { exactCast($0, as: Same.self).hashOfPairs }
+        }
+        if let type = Known.self as? any ErasedOutput.Type { codec.hashOfPairs = erased(type) }
+        if Known.self is any Codable.Type { codec.findPairs() }
         if Known.self is any Codable.Type || Known.self is AnyClass { codec.ignoreObjects() }
         return codec as? OutputCodec
+    }
+
+    fileprivate mutating func findPairs() {
+        guard TypeShape.of(Output.self).holdsListedPairs else { return }
+        hashOfPairs = { output in (output as? any Encodable).map { ReplyPairs.hash(of: $0) } ?? 0 }
     }
 
     /// Outputs are encoded at the end of a run, when later commands may have changed an object. Runs end elsewhere on each
@@ -64,6 +76,7 @@ private func cbor<Value: Codable>(_: Value.Type) -> Any {
     } decode: { bytes in
         try read(Value.self, as: .output, from: bytes)
     }
+    codec.findPairs()
     codec.ignoreObjects()
     return codec
 }
@@ -92,6 +105,14 @@ extension Result: ComposedOutput where Failure: Codable {
             case 0: .success(try success.decode(bytes.dropFirst()))
             case 1: .failure(try read(Failure.self, as: .output, from: bytes.dropFirst()))
             default: throw RaftError(.corrupt, "\(bytes.count) bytes are no \(Self.self)")
+            }
+        }
+        if success.hashOfPairs != nil || TypeShape.of(Failure.self).holdsListedPairs {
+            codec.hashOfPairs = { result in
+                switch result {
+                case .success(let value): success.hashOfPairs?(value) ?? 0
+                case .failure(let failure): ReplyPairs.hash(of: failure)
+                }
             }
         }
         if Success.self is any Codable.Type { codec.ignoreObjects() }

@@ -68,6 +68,23 @@ struct SealLedgerTests {
         #expect(Set(others).count == others.count)
     }
 
+    @Test("The pairs of a dictionary count, also if it is encoded as a list")
+    func pairs() throws {
+        struct Failure: Error, Codable {}
+        struct Jobs: Codable, ReplicatedOutput { var owners: [[Int]: String]? }
+        func hash<Output>(_ output: Output) throws -> UInt64 {
+            let codec = try #require(OutputCodec<Output>.found)
+            return codec.encode(output).withUnsafeBytes(codec.hash) &+ (codec.hashOfPairs?(output) ?? 0)
+        }
+        let one = [[1]: "ann", [2, 3]: "bob"]
+        let other = [[1]: "bob", [2, 3]: "ann"]
+        #expect(try hash(one) != hash(other))
+        #expect(try hash(one) == hash([[1]: "ann", [3, 2]: "bob"]))
+        #expect(try hash(Optional(Jobs(owners: one))) != hash(Optional(Jobs(owners: other))))
+        #expect(try hash(Result<_, Failure>.success(one)) != hash(Result<_, Failure>.success(other)))
+        #expect(try hash(Jobs()) == hash([String: Int]()))
+    }
+
     @Test("A reply that gains a nil keeps its hash")
     func gainsNil() throws {
         #expect(try hash(["a": 1, "b": nil] as [String: Int?]) == hash(["a": 1]))
