@@ -65,6 +65,9 @@ struct HostHealthTests {
 
     @Test("Sound hosts stay ready while groups are created and deleted")
     func churn() throws {
+        // A full log makes leaders send snapshots, and a replica that needs one is not ready.
+        let lab = try HostLab(starting: [1, 2, 3], maximumLogBytes: 4 << 20)
+        for name in names { try lab.create(name, on: 1, 2, 3) }
         try lab.pass(seconds: 25)
         let first = try #require(lab.world.host(1).host)
         for number in 1...60 {

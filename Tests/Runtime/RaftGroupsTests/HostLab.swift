@@ -9,13 +9,17 @@ import TestSupport
 final class HostLab {
     let world: HostSimulation
 
-    init(starting ids: [NodeID] = [1, 2, 3, 4, 5], configure: (inout Configuration) -> Void = { _ in }) throws {
+    init(
+        starting ids: [NodeID] = [1, 2, 3, 4, 5], maximumLogBytes: Int? = nil,
+        configure: (inout Configuration) -> Void = { _ in }
+    ) throws {
         var world = HostSimulation(seed: 0)
         while world.hosts.count < 5 || !world.settings.leaderZones.isEmpty {
             world = HostSimulation(seed: world.seed + 1)
         }
         self.world = world
         configure(&world.template)
+        if let maximumLogBytes { world.settings.maximumLogBytes = maximumLogBytes }
         (world.hasOneHistoryPerName, world.safety) = (false, nil)
         for id in ids { world.host(id).start() }
         try pass(seconds: 3)
