@@ -230,8 +230,9 @@ struct ApplicationHostTests {
             try await eventually("the seal fails", limit: patience) { try host.group("b").status.closure != nil }
         }
         #expect(lab.warnings.withLock { $0.contains { $0.contains("cannot check") } })
+        // Only another release than the one that has sealed accepts its state by itself.
         let accepting = { (configuration: inout Configuration) in
-            release(2)(&configuration)
+            release(3)(&configuration)
             configuration.acceptsChangedReplay = true
         }
         try await host(factor: 2, configure: accepting) { host in
