@@ -41,6 +41,8 @@ struct Example {
             // The leader has applied the write by now, but a follower may have applied nothing yet.
             try await node.until(within: patience) { $0.lastApplied > 0 }
             _ = try await node.triggerSnapshot()
+            // The log is purged a moment later, once the leader has sealed its answers.
+            try await node.until(within: patience) { $0.purged > 0 }
         }
         try await nodes[2].start()
         let leader = try await nodes[0].untilLeader(within: patience).id == 1 ? nodes[0] : nodes[1]

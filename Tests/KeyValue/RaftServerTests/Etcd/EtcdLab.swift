@@ -42,6 +42,7 @@ struct EtcdLab {
         let published = machine.published
         var configuration = Configuration(id: id)
         configuration.applicationVersion = version
+        configuration.environment.trustsMajority = true
         node = try RaftNode(
             configuration: configuration, machine: machine, store: MemoryLogStore(),
             transport: network.transport(for: id, on: loops.loop), loops: loops,
