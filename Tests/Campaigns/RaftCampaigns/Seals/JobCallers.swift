@@ -76,6 +76,14 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         }
     }
 
+    /// Links come back only some time after a cut has ended.
+    private func hasLostLinks(_ leader: JobMember) -> Bool {
+        leader.node.withStatus { status in
+            let voters = status.configuration?.voters ?? []
+            return status.peers.count { voters.contains($0.id) && $0.isReachable } < voters.count / 2
+        }
+    }
+
     // MARK: Processes
 
     func enter(_ world: SimulationWorld) {
@@ -265,7 +273,7 @@ final class JobCallers: CampaignGuest, @unchecked Sendable {
         let ids = world.nodeIDs
         let isWhole = ids.allSatisfy { id in world.isUp(id) && ids.allSatisfy { world.network.reaches(id, $0) } }
         if !isWhole { ledger.disturbedAt = now }
-        for member in all where !isWhole && isCutOff(member) { noteLoss(of: member) }
+        for member in all where !isWhole && (isCutOff(member) || hasLostLinks(member)) { noteLoss(of: member) }
         ledger.checkDelay()
         stops.checkQuorum()
     }

@@ -10,7 +10,7 @@ final class ReplyLedger {
         var lineage: Lineage
         /// When it last led.
         var seenAt: Instant
-        /// When it was last killed, cut off from the members that a commit needs, or outvoted by digests.
+        /// When it was last killed, stopped without a successor, cut off from the members that a commit needs, or outvoted by digests.
         var lostAt: Instant?
 
         init(_ node: NodeID, _ lineage: Lineage, now: Instant) {
@@ -120,7 +120,7 @@ final class ReplyLedger {
     }
 
     /// Invariant S3: A reply is a leader's. Without a fault it is sealed within half a second, also across a handover. Another
-    /// value is sealed only if that leader was killed, cut off, or outvoted by digests before its own seal was committed.
+    /// value is sealed only if that leader was killed, stopped without a successor, cut off, or outvoted by digests before its own seal was committed.
     private func settle() {
         for reply in unsealed where !isReplacedByAcceptance(reply.entry) {
             guard let seal = sealed[reply.entry], seal.value != reply.value else { continue }

@@ -85,7 +85,12 @@ extension SealSimulation {
         callers.ledger.disturbedAt = now
         let scheduler = world.scheduler
         // The completion runs on the only thread.
-        nonisolated(unsafe) let finish = { [self] in end(node, losingPower: false, for: time) }
+        nonisolated(unsafe) let finish = { [self, member = callers.members[node.id]] in
+            // A leader that has found no successor stops in its own term, and without a seal.
+            let leadership = member.flatMap { callers.ledger.leaderships[$0.node.status.currentTerm] }
+            if leadership?.node == node.id { leadership?.lostAt = now }
+            end(node, losingPower: false, for: time)
+        }
         node.node?.stop { [lifetime = node.lifetime] _ in scheduler.schedule(after: 0, lifetime: lifetime, finish) }
     }
 

@@ -11,6 +11,8 @@ final class SealChecker {
     private var made: (term: Term, through: LogIndex) = (0, 0)
     /// An operator has chosen this state, whatever the notes through this entry say.
     private var acceptedThrough: LogIndex = 0
+    /// The parts through this entry come from the snapshot of a start, and another build has computed them.
+    private var inheritedThrough: LogIndex = 0
     /// What the node has last heard; nil during the start.
     private var reported: SealStanding?
 
@@ -33,8 +35,12 @@ final class SealChecker {
         let applied = applier.lastAppliedID.index
         // Only a restored snapshot knows what came before.
         if ledger == SealLedger() { ledger = SealLedger(after: applied) }
+        let settings = applier.settings
+        if settings.environment.replayCheck?.isOfSameProgram(version: settings.applicationVersion) == false {
+            inheritedThrough = applied
+        }
         // Skipping an entry is meant to change the state.
-        if applier.settings.skippedEntries.contains(where: { applied < $0.index && $0.index <= start.logEnd.index }) {
+        if settings.skippedEntries.contains(where: { applied < $0.index && $0.index <= start.logEnd.index }) {
             acceptedThrough = start.logEnd.index
         }
     }
@@ -49,6 +55,7 @@ final class SealChecker {
         ledger = try SealLedger(decoding: readsNotes ? bytes : [], through: last)
         if !isChecking { ledger.forget(through: last) }
         acceptedThrough = 0
+        inheritedThrough = 0
         report(to: applier.node)
     }
 
@@ -102,7 +109,7 @@ final class SealChecker {
             guard isChecking, let entries = ledger.mismatch(with: seal) else { return }
             if !hasRepairs, applier.settings.acceptsChangedReplay { return }
             difference = StateDifference("does not give the leader's answer to \(name(entries, in: applier))")
-            difference.isFromOtherBuild = seal.build != build
+            difference.isFromOtherBuild = seal.build != build || entries.lowerBound <= inheritedThrough
         case .stop(let stop) where stop.end == .copy && hasRepairs:
             difference = StateDifference("lacks the accepted state")
         case .stop, .resume: return

@@ -4,7 +4,7 @@ package struct StateDifference: Hashable, Sendable {
 
     /// Completes a sentence that begins with the member.
     package let text: String
-    /// Whether another build has given the answers that this one does not.
+    /// Whether another build has given one of the two answers.
     package var isFromOtherBuild = false
     /// Whether a start could not find it again, so that it is recorded on disk.
     var outlastsRestart = false
