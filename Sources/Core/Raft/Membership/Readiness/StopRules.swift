@@ -43,7 +43,7 @@ package enum StopRules {
             return stall ?? (isCaughtUp ? nil : "is catching up")
         }
 
-        fileprivate var onlyDiffers: Bool { differs && answers && !isFull && isReachedByLeader && followsLeader }
+        fileprivate var takesPart: Bool { answers && !isFull && isReachedByLeader && followsLeader }
 
         package func isLinked(with other: Member) -> Bool {
             id == other.id || !(unreached.contains(other.id) || other.unreached.contains(id))
@@ -84,8 +84,11 @@ package enum StopRules {
         let areClosed =
             group.members.allSatisfy { $0.differs || !stopping.contains($0.id) }
             && group.members.contains { stopping.contains($0.id) }
-        let left = group.members.filter {
-            !stopping.contains($0.id) && ($0.fault == nil || areClosed && $0.onlyDiffers)
+        // A closed leader serves nothing, and has no snapshot for a member that is behind.
+        let isLeaderClosed = group.members.contains { $0.id == group.leader && $0.differs }
+        let left = group.members.filter { member in
+            guard !stopping.contains(member.id) else { return false }
+            return member.fault == nil || areClosed && member.takesPart && (member.differs || isLeaderClosed)
         }
         if let shortage = shortage(among: left, in: group) { return shortage }
         if hasConnectedMajority(among: left, in: group) { return nil }
@@ -115,7 +118,7 @@ package enum StopRules {
             if let fault = member.fault { parts.append("\(noun) \(member.id) \(fault)") }
             if member.awaitsVote { parts.append("\(noun) \(member.id) waits for its vote") }
         }
-        if group.members.contains(where: { $0.onlyDiffers && !stopping.contains($0.id) }) {
+        if group.members.contains(where: { $0.differs && $0.takesPart && !stopping.contains($0.id) }) {
             parts.append("if a release changes results on purpose, pause the writes until all members run it")
         }
         return parts.joined(separator: "; ")

@@ -59,6 +59,18 @@ struct StopRulesTests {
         check("is catching up") { $0.isCaughtUp = false }
     }
 
+    @Test("A closed leader may stop although a member is behind, which it could never fill")
+    func closedLeader() {
+        var group = group()
+        group.members[1].differs = true
+        group.members[2].isCaughtUp = false
+        #expect(obstacle([2], group) == .tooFewVoters(leftCount: 1))
+        group.members[0].differs = true
+        #expect(obstacle([1], group) == nil && obstacle([2], group) == nil)
+        group.members[2].answers = false
+        #expect(obstacle([1], group) == .tooFewVoters(leftCount: 1))
+    }
+
     @Test("A voter with every acknowledged write must be left")
     func data() {
         var group = group(4)
