@@ -4,6 +4,7 @@ import Raft
 import RaftClient
 import RaftEtcd
 import RaftKeyValue
+import RaftProcess
 import RaftStorage
 import RaftTransport
 import TestSupport
@@ -40,9 +41,8 @@ struct EtcdLab {
         let machine = try KeyValueMachine(directory: directory.file("state"))
         machine.observer = { relay.notify($0) }
         let published = machine.published
-        var configuration = Configuration(id: id)
+        var configuration = Configuration(onServer: id, cluster: "raft")
         configuration.applicationVersion = version
-        configuration.environment.trustsMajority = true
         node = try RaftNode(
             configuration: configuration, machine: machine, store: MemoryLogStore(),
             transport: network.transport(for: id, on: loops.loop), loops: loops,

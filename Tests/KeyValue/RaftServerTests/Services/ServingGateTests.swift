@@ -16,9 +16,9 @@ struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
         "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "ReadRevocations",
-        "PushSnapshot", "Held",
+        "PushSnapshot", "Held", "AcceptState", "ResumeWrites",
     ]
-    /// They pass the gate, but one would open the member, and a closed leader refuses the other.
+    /// One would open an outvoted member, and a closed leader refuses the other.
     static let settling = ["AcceptState", "ResumeWrites"]
 
     let lab: ServiceLab
@@ -49,7 +49,8 @@ struct ServingGateTests {
                 timeout: .seconds(60))
             let methods = service.methods.filter { $0.purpose == purpose && $0.roles.contains(role) }
             #expect(methods.count > 8)
-            for method in methods where !Self.settling.contains(where: { method.name.hasSuffix("/" + $0) }) {
+            for method in methods {
+                if isOutvoted, Self.settling.contains(where: { method.name.hasSuffix("/" + $0) }) { continue }
                 var status: RPCStatus?
                 do throws(RPCStatus) { _ = try await connection.call(method, [], timeout: .seconds(60)) } catch {
                     status = error
