@@ -3,7 +3,7 @@ internal import RaftNodes
 /// A state machine that counts the votes for each name.
 ///
 /// The counters are separate structs, because a generic one would not cost what a reader's struct costs.
-protocol VoteCounter: StateMachine, Sendable where Output == Int {
+protocol VoteCounter: InMemoryStateMachine, Sendable where Output == Int {
     init()
     var counts: [String: Int] { get }
     static func vote(name: String, note: String) -> Command

@@ -1,7 +1,7 @@
 import Raft
 
 /// A counter that three nodes agree on.
-struct Counter: StateMachine {
+struct Counter: InMemoryStateMachine {
     struct Add: ReplicatedCommand {
         var amount: UInt8
         init(_ amount: UInt8) { self.amount = amount }
@@ -25,7 +25,8 @@ struct Example {
             let loops = NodeLoops.threads()
             let node = try RaftNode(
                 configuration: .init(id: id), machine: Counter(), store: MemoryLogStore(),
-                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members)
+                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members, snapshots: nil,
+                peers: MemoryPeerMemory())
             try await node.start()
             nodes.append(node)
         }

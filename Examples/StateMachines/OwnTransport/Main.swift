@@ -30,7 +30,7 @@ struct Example {
             return try RaftNode(
                 configuration: configuration, machine: Counter(dropsNegatives: id == 3), store: MemoryLogStore(),
                 transport: transport, loops: .threads(), bootstrap: members.contains(id) ? members : nil,
-                snapshots: MemorySnapshotStore())
+                snapshots: MemorySnapshotStore(), peers: MemoryPeerMemory())
         }
         let patience = Duration.seconds(60)
 

@@ -202,7 +202,8 @@ struct CodableTests {
         let node = try RaftNode(
             configuration: configuration, machine: Shop(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: snapshots)
+            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: snapshots,
+            peers: MemoryPeerMemory())
         try await withRaftNode(node, body)
     }
 

@@ -42,7 +42,7 @@ struct DataTests {
                     configuration: configuration, machine: Files(), store: MemoryLogStore(),
                     transport: network.transport(for: id, on: loops.loop), loops: loops,
                     bootstrap: ClusterConfiguration(voters: [1, 2].map { .init(id: $0, address: "local:\($0)") }),
-                    snapshots: MemorySnapshotStore()))
+                    snapshots: MemorySnapshotStore(), peers: MemoryPeerMemory()))
         }
         func settle<Value: Sendable>(_ call: (@escaping @Sendable (Result<Value, RaftError>) -> Void) -> Void) throws
             -> Value

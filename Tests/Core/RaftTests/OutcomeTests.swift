@@ -121,7 +121,7 @@ struct OutcomeTests {
 
     @Test("When the state machine fails the outcome is unknown, and the node stops with that reason")
     func machine() async throws {
-        struct Failing: StateMachine {
+        struct Failing: InMemoryStateMachine {
             struct Failure: Error {}
             // A value without fields gets the address of its actor, which ThreadSanitizer then reports as written.
             var padding = 0
@@ -131,7 +131,7 @@ struct OutcomeTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Failing(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
         try await node.start()
         try await node.untilLeader()
         expect(await error { try await node.propose(.init(1)) }, .outcomeUnknown, .unknown)

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Its output cannot be sent between nodes.
-private struct Echo: StateMachine {
+private struct Echo: InMemoryStateMachine {
     struct Output { let amount: Int64 }
     /// ThreadSanitizer reports false races for a machine without any property.
     var factor: Int64 = 1
@@ -18,7 +18,7 @@ struct ProposalOptionsTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Echo(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
         try await node.start()
         try await node.untilLeader()
         let options = ProposalOptions(timeout: .seconds(60), term: node.status.currentTerm)

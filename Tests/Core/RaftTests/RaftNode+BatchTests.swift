@@ -16,7 +16,7 @@ struct RaftNodeBatchTests {
         let node = try RaftNode(
             configuration: configuration, machine: Gated(gate), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
         try await node.start()
         try await node.untilLeader()
         let proposing = place.start { await node.propose(all: (1...10_000).map { Gated.Command(number: $0) }) }
@@ -44,7 +44,7 @@ struct RaftNodeBatchTests {
 }
 
 /// A state machine that stops at one command until its gate opens. Every tenth command is larger than the others.
-private struct Gated: StateMachine {
+private struct Gated: InMemoryStateMachine {
     final class Gate: Sendable {
         let reached = Latch(1)
         let isOpen = Locked(false)

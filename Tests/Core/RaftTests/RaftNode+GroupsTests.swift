@@ -180,7 +180,8 @@ struct RaftNodeGroupsTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loop),
-            loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), logger: .silent)
+            loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), snapshots: nil,
+            peers: MemoryPeerMemory(), logger: .silent)
         let begun = Latch(600)
         let tasks = (0..<600).map { _ in
             CallerPlace.otherExecutor.start {

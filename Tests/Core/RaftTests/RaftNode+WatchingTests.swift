@@ -29,7 +29,8 @@ struct RaftNodeWatchingTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), snapshots: MemorySnapshotStore(), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: MemorySnapshotStore(), peers: MemoryPeerMemory(),
+            logger: .silent)
         let events = node.events
         try await node.start()
         try await node.untilLeader()

@@ -17,7 +17,8 @@ struct LoneNode {
         node = try RaftNode(
             configuration: configuration, machine: Counter(), store: store,
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: bootstraps ? LocalCluster.members([1]) : nil, logger: .silent)
+            bootstrap: bootstraps ? LocalCluster.members([1]) : nil, snapshots: nil, peers: MemoryPeerMemory(),
+            logger: .silent)
         guard starts else { return }
         try await node.start()
         if bootstraps { try await node.untilLeader() }

@@ -30,7 +30,7 @@ struct LocalCluster {
             let node = try RaftNode(
                 configuration: Self.configuration(id), machine: Counter(), store: MemoryLogStore(),
                 transport: network.transport(for: id, on: loops.loop), loops: loops,
-                bootstrap: members, logger: logger)
+                bootstrap: members, snapshots: nil, peers: MemoryPeerMemory(), logger: logger)
             try await node.start()
             nodes[id] = node
         }
@@ -132,7 +132,8 @@ struct RaftNodeTests {
         let loops = NodeLoops.threads(name: "node")
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: FailingStore(),
-            transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops, logger: quiet)
+            transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops, snapshots: nil,
+            peers: MemoryPeerMemory(), logger: quiet)
         await node.stop()
         await node.stop()
         let error = await #expect(throws: RaftError.self) { try await node.start() }
@@ -144,7 +145,8 @@ struct RaftNodeTests {
         let loops = NodeLoops.threads(name: "node")
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: MemoryLogStore(),
-            transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops, logger: quiet)
+            transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops, snapshots: nil,
+            peers: MemoryPeerMemory(), logger: quiet)
         try await node.start()
         #expect(node.status.role == .learner)
         let early = await #expect(throws: RaftError.self) { try await node.propose(.init(1)) }
@@ -168,7 +170,7 @@ struct RaftNodeTests {
         let node = try RaftNode(
             configuration: configuration, machine: Counter(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: quiet)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: quiet)
         try await node.start()
         let error = await #expect(throws: RaftError.self) { try await node.propose(.init(1)) }
         #expect(error?.code == .tooLarge)
@@ -212,7 +214,7 @@ struct RaftNodeTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: store,
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: quiet)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: quiet)
         try await node.start()
         while !store.isFailing, node.status.role != .leader { try await Task.sleep(for: .milliseconds(1)) }
         return node

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Nodes that share their loops", .timeLimit(.minutes(20)))
 struct SharedLoopsTests {
-    private struct Slow: StateMachine {
+    private struct Slow: InMemoryStateMachine {
         struct Tick: ReplicatedCommand {
             init() {}
             init(decoding bytes: ArraySlice<UInt8>) {}
@@ -35,7 +35,7 @@ struct SharedLoopsTests {
                 configuration: .init(id: 1), machine: Slow(hasBegun: hasBegun, gate: gate), store: MemoryLogStore(),
                 transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
                 bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]),
-                snapshots: MemorySnapshotStore())
+                snapshots: MemorySnapshotStore(), peers: MemoryPeerMemory())
             try await node.start()
             try await node.untilLeader()
             try await node.propose(.init())

@@ -31,7 +31,7 @@ private final class SnapshotCluster {
         let node = try RaftNode(
             configuration: configuration, machine: Counter(), store: logs[id]!,
             transport: network.transport(for: id, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members(ids), snapshots: snapshots[id]!, logger: logger)
+            bootstrap: LocalCluster.members(ids), snapshots: snapshots[id]!, peers: MemoryPeerMemory(), logger: logger)
         try await node.start()
         nodes[id] = node
     }

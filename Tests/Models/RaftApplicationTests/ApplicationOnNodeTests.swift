@@ -47,7 +47,8 @@ private func withNodes<Machine: StateMachine & Sendable>(
         let loops = NodeLoops.threads()
         return try RaftNode(
             configuration: configuration, machine: machine, store: MemoryLogStore(),
-            transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members)
+            transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members, snapshots: nil,
+            peers: MemoryPeerMemory())
     }
     for node in nodes { try await node.start() }
     _ = try await nodes[0].query(timeout: .seconds(600)) { _ in true }

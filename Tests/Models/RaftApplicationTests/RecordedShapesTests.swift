@@ -10,7 +10,7 @@ private struct Unexaminable: Codable {
     init(from decoder: any Decoder) { precondition(!decoder.codingPath.isEmpty) }
 }
 
-private struct Invoices<State: Codable & Sendable, Extra: Codable & Sendable>: StateMachine {
+private struct Invoices<State: Codable & Sendable, Extra: Codable & Sendable>: InMemoryStateMachine {
     struct Mark: ReplicatedCommand, Codable { var status: State, extra: Extra? }
     func apply(_ command: Mark, at id: LogID) -> Int { 0 }
 }

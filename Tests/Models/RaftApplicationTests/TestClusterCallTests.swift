@@ -17,7 +17,7 @@ private struct Notes: StateMachine, Codable {
 }
 
 /// Tells the test when it applies a command.
-private struct WatchedNotes: StateMachine {
+private struct WatchedNotes: InMemoryStateMachine {
     let onApply: @Sendable () -> Void
     private(set) var count = 0
 

@@ -12,7 +12,7 @@ private struct Diary: ReplicatedApplication, Codable {
 }
 
 /// Counts its instances.
-private final class CountedMachine: StateMachine {
+private final class CountedMachine: InMemoryStateMachine {
     private let count: Locked<Int>
 
     init(_ count: Locked<Int>) {

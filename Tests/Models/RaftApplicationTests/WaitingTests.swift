@@ -59,7 +59,7 @@ private struct Lab {
             configuration: configuration, machine: machine, store: stores[id]!.0,
             transport: network.transport(for: id, on: loops.loop), loops: loops,
             bootstrap: ClusterConfiguration(voters: ids.map { .init(id: $0, address: "n:\($0)") }),
-            snapshots: stores[id]!.1)
+            snapshots: stores[id]!.1, peers: MemoryPeerMemory())
     }
 
     func counters() async throws -> [RaftNode<Counter>] {

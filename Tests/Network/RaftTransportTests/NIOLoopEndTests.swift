@@ -80,7 +80,8 @@ struct NIOLoopEndTests {
         let members = try ClusterConfiguration(voters: [.init(id: 1, address: "a:1"), .init(id: 2, address: "b:1")])
         let node = try RaftNode(
             configuration: Configuration(id: 1, cluster: "test"), machine: Idle(), store: MemoryLogStore(),
-            transport: LocalNetwork().transport(for: 1, on: loop), loops: .with(loop))
+            transport: LocalNetwork().transport(for: 1, on: loop), loops: .with(loop), snapshots: nil,
+            peers: MemoryPeerMemory())
         try await node.start()
         // This waits for the disk, whose answer SwiftNIO would drop with an error message.
         try await node.initialize(members)
@@ -90,7 +91,7 @@ struct NIOLoopEndTests {
     }
 }
 
-private struct Idle: StateMachine {
+private struct Idle: InMemoryStateMachine {
     struct Command: ReplicatedCommand {
         func encode(into bytes: inout [UInt8]) {}
         init(decoding bytes: ArraySlice<UInt8>) {}

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("A node in a service group", .live, .timeLimit(.minutes(20)))
 struct RaftServiceTests {
-    private struct Counter: StateMachine {
+    private struct Counter: InMemoryStateMachine {
         struct Add: ReplicatedCommand {
             func encode(into bytes: inout [UInt8]) {}
             init() {}
@@ -34,7 +34,8 @@ struct RaftServiceTests {
         return try RaftNode(
             configuration: configuration, machine: Counter(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: ClusterConfiguration(voters: [.init(id: bootstrap, address: "local:1")]), logger: logger)
+            bootstrap: ClusterConfiguration(voters: [.init(id: bootstrap, address: "local:1")]), snapshots: nil,
+            peers: MemoryPeerMemory(), logger: logger)
     }
 
     @Test("The node serves until the group shuts down, and is closed then")

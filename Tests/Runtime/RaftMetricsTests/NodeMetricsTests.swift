@@ -71,7 +71,7 @@ struct NodeMetricsTests {
     }
 
     /// Counts its commands.
-    private struct Tally: StateMachine {
+    private struct Tally: InMemoryStateMachine {
         struct Add: ReplicatedCommand {
             func encode(into bytes: inout [UInt8]) { bytes.append(1) }
             init() {}
@@ -91,7 +91,8 @@ struct NodeMetricsTests {
         let node = try RaftNode(
             configuration: .init(id: 1), machine: Tally(), store: MemoryLogStore(),
             transport: network.transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]))
+            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: nil,
+            peers: MemoryPeerMemory())
         let metrics = NodeMetrics(factory: backend)
         async let reported: Void = metrics.run(node)
         try await node.start()

@@ -10,7 +10,7 @@ struct DistributedTracerTests {
     private let backend = StandardTracer()
 
     /// Adds up its commands.
-    private struct Tally: StateMachine {
+    private struct Tally: InMemoryStateMachine {
         private(set) var total = 0
         mutating func apply(_ command: Add, at id: LogID) -> Int {
             total += 1
@@ -32,7 +32,8 @@ struct DistributedTracerTests {
         let node = try RaftNode(
             configuration: configuration, machine: Tally(), store: MemoryLogStore(),
             transport: network.transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]))
+            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: nil,
+            peers: MemoryPeerMemory())
         try await node.start()
         _ = try await node.untilLeader(within: .seconds(30))
         _ = try await node.propose(Add())

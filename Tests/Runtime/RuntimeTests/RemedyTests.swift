@@ -21,7 +21,7 @@ struct RemedyTests {
     @Test("A start names the entry in which the last process has ended, and only then")
     func trap() async throws {
         /// Keeps the file as a trap would leave it.
-        struct Copier: StateMachine {
+        struct Copier: InMemoryStateMachine {
             let file: URL
             let left: Locked<(LogID, Data)?>
             mutating func apply(_ command: Counter.Add, at id: LogID) throws -> Int {

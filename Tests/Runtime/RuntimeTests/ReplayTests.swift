@@ -44,7 +44,7 @@ private struct Bulky: StateMachine, Codable {
 }
 
 /// Replies with 1 if it was restored from a snapshot of this program.
-private struct Origin: StateMachine {
+private struct Origin: InMemoryStateMachine {
     static var makesSnapshots: Bool { true }
     var isOfThisProgram = false
     func apply(_ command: Counter.Add, at id: LogID) -> Int { isOfThisProgram ? 1 : 0 }

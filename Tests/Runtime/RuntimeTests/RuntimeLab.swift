@@ -16,7 +16,7 @@ struct Counter: StateMachine, Codable {
 }
 
 /// One that makes no snapshots.
-struct Forgetful: StateMachine {
+struct Forgetful: InMemoryStateMachine {
     mutating func apply(_ command: Counter.Add, at id: LogID) -> Int { command.amount }
 }
 

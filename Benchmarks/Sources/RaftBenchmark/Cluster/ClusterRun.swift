@@ -74,7 +74,8 @@ struct MemoryCluster {
                 thread.map { NodeLoops(loop: $0, disk: $0, apply: $0, reads: $0) } ?? .threads(name: "node\(id)")
             let node = try RaftNode(
                 configuration: timing.configuration(id), machine: Noted(), store: MemoryLogStore(),
-                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members,
+                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members, snapshots: nil,
+                peers: MemoryPeerMemory(),
                 logger: .errorsOnly)
             try await node.start()
             nodes.append(node)

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// A state machine that a benchmark can create.
-protocol BenchmarkedMachine: StateMachine, Sendable {
+protocol BenchmarkedMachine: InMemoryStateMachine, Sendable {
     init()
 }
 

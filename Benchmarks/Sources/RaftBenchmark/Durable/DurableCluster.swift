@@ -58,7 +58,7 @@ struct DurableNodes<Machine: BenchmarkedMachine> {
                 configuration: timing.configuration(id, Self.name), machine: Machine(),
                 store: try SegmentedLog(directory: data),
                 transport: TLSTransport(server: host.server, tls: host.tls, loop: loop), loops: .with(loop),
-                bootstrap: configuration, peers: try data.peers(), logger: .errorsOnly)
+                bootstrap: configuration, snapshots: nil, peers: try data.peers(), logger: .errorsOnly)
             try await node.start()
             members.append(
                 Member(

@@ -55,7 +55,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     ///   - loops: The threads that the node runs on. Several nodes of one process may share them.
     ///   - bootstrap: The initial configuration of a new cluster; pass the same one on every initial member. When the
     ///     node starts again, pass the same configuration or nil. Pass nil on a node that joins an existing cluster.
-    ///   - snapshots: Stores snapshots. It must be as durable as the log. Without it, or with a state machine that
+    ///   - snapshots: Stores snapshots. It must be as durable as the log. With nil, or with a state machine that
     ///     makes no snapshots, the log grows without limit.
     ///   - peers: Remembers which incarnation of each other member this node has met. It must be as durable as the log.
     ///   - seed: Seeds the node's random numbers. It must differ between nodes.
@@ -67,9 +67,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// - Throws: ``RaftError/Code/invalidConfiguration``.
     public convenience init(
         configuration: Configuration, machine: sending Machine, store: any LogStore, transport: any Transport,
-        loops: NodeLoops, bootstrap: ClusterConfiguration? = nil, snapshots: (any SnapshotStore)? = nil,
-        peers: any PeerMemory = MemoryPeerMemory(),
-        seed: UInt64 = .random(in: .min ... .max),
+        loops: NodeLoops, bootstrap: ClusterConfiguration? = nil, snapshots: (any SnapshotStore)?,
+        peers: any PeerMemory, seed: UInt64 = .random(in: .min ... .max),
         refusesForwarded: @escaping @Sendable (NodeID, ForwardedCaller?) -> String? = { _, _ in nil },
         logger: Logger = Logger(label: "raft")
     ) throws(RaftError) {

@@ -1,47 +1,16 @@
-/// A command of a state machine, stored as bytes in the log.
-///
-/// The encoding must not depend on the process: no hash order, no addresses. Every encoding that was ever written must
-/// stay decodable, because old logs may still hold it.
-public protocol ReplicatedCommand: Sendable {
-    /// Appends the encoded command to `bytes`.
-    func encode(into bytes: inout [UInt8])
-    /// - Throws: If the bytes are not a valid command. When this happens for a committed entry, the node stops.
-    init(decoding bytes: ArraySlice<UInt8>) throws
-
-    /// Whether every value of this type can be decoded from what ``encode(into:)`` writes for it.
-    ///
-    /// A command that cannot be decoded would stop every member. The node therefore decodes each command once before it
-    /// proposes it, and rejects the command if that throws. Return true to skip this check if no value of the type is
-    /// lost in encoding, as a NaN would be in JSON. The default is false.
-    var isCertainlyDecodable: Bool { get }
-
-    /// The version of your program that can apply this command (``Configuration/applicationVersion``). The default is 0: every
-    /// version can.
-    ///
-    /// A command, or a field of one, that was added later returns the version that added it. It is refused with
-    /// ``RaftError/Code/unsupportedByMembers`` until every member can apply it.
-    var requiredVersion: UInt32 { get }
-
-    /// For the commands of this library. Leave it nil.
-    @_documentation(visibility: internal)
-    static var commandHooks: CommandHooks? { get }
-}
-
-extension ReplicatedCommand {
-    public var isCertainlyDecodable: Bool { false }
-    public var requiredVersion: UInt32 { 0 }
-    @_documentation(visibility: internal)
-    public static var commandHooks: CommandHooks? { nil }
-}
-
 /// A deterministic state machine. Every node applies the same commands to it in the same order.
 ///
 /// `apply` may depend only on the command and the state: no clock, no randomness, no hash order, and no I/O whose
 /// result goes into the state. The node never calls it concurrently, so it needs no lock.
+///
+/// One that is not `Codable` says where its state is: it conforms to ``InMemoryStateMachine``, or implements ``lastApplied``.
 public protocol StateMachine: SendableMetatype {
     associatedtype Command: ReplicatedCommand
     /// The result of a command, returned to the caller who proposed it.
     associatedtype Output: Sendable
+    /// The compiler infers `Void` if ``applyMembers(_:at:)`` is implemented, and then demands ``appliesMembersFromVersion``.
+    @_documentation(visibility: internal)
+    associatedtype ApplyMembersResult = Never
 
     /// Where `apply` runs.
     static var execution: StateMachineExecution { get }
@@ -58,15 +27,14 @@ public protocol StateMachine: SendableMetatype {
     /// applies entries from the next one on. It does not start if that entry has another term in its log.
     ///
     /// A state machine with files of its own reads this value from them. One that lives in memory leaves this property
-    /// out, even if the log is on disk. It is restored from the newest snapshot, if there is one, and is given every later committed
-    /// command again.
+    /// out, even if the log is on disk: see ``InMemoryStateMachine``.
     var lastApplied: LogID? { get }
 
     /// Applies one committed command.
     ///
-    /// - Throws: Only if the state machine cannot continue, for example because its disk failed. The node then stops
-    ///   with this error as the reason. Report a command that is not allowed as an `Output` instead: the result must be
-    ///   the same on every node. An entry that stops every member can be skipped: see ``Configuration/skippedEntries``.
+    /// - Throws: If the state machine cannot continue, for example because its disk failed. The node then stops with this
+    ///   error as the reason. For a state in memory, the error counts as a trap: see `docs/library/traps.md`. To refuse a
+    ///   command, return an `Output` that says so.
     mutating func apply(_ command: Command, at id: LogID) throws -> Output
 
     /// Applies a run of committed entries and appends one output for each command, in order. The default implementation
@@ -90,11 +58,11 @@ public protocol StateMachine: SendableMetatype {
 
     // MARK: Members
 
-    /// The ``Configuration/applicationVersion`` from which ``applyMembers(_:at:)`` is called, or nil (the default) for never.
+    /// The ``Configuration/applicationVersion`` from which ``applyMembers(_:at:)`` is called; nil for never.
     ///
     /// Use 0 if the first release of your program has that method. Otherwise use the new version of the release that adds
     /// it: earlier entries then replay as before, and the calls begin once every member runs that release. Never change the
-    /// value afterwards. Declare it with its type, `UInt32?`, or Swift takes it for another property.
+    /// value afterwards.
     static var appliesMembersFromVersion: UInt32? { get }
 
     /// Applies one committed configuration, in the log's order between the commands. It must be as deterministic as
@@ -112,7 +80,8 @@ public protocol StateMachine: SendableMetatype {
     ///
     /// - Throws: Only if the state machine cannot continue. The node then stops, and the entry cannot be skipped.
     ///   Nor can it be skipped after a trap: the members stop until you fix the program.
-    mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws
+    @discardableResult
+    mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws -> ApplyMembersResult
 
     // MARK: Sessions
 
@@ -214,10 +183,6 @@ public enum StateMachineExecution: Sendable {
 extension StateMachine {
     public static var execution: StateMachineExecution { .worker }
     public mutating func open(logEnd: LogID) throws {}
-    public var lastApplied: LogID? {
-        DefaultLastApplied.noteRead()
-        return nil
-    }
     public var stateDigest: UInt64? { nil }
     public mutating func close() throws {}
     public func localProperties() -> LocalProperties<Self> { LocalProperties() }
@@ -235,10 +200,13 @@ extension StateMachine {
         throw RaftError(.snapshotFailed, "\(Self.self) cannot restore snapshots")
     }
 
+    @available(
+        *, unavailable,
+        message:
+            "applyMembers needs `static let appliesMembersFromVersion: UInt32? = 0`, or a new version in place of 0 if the program already has data"
+    )
+    @_documentation(visibility: internal)
     public static var appliesMembersFromVersion: UInt32? { nil }
-    public mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws {
-        throw RaftError(.stateMachine, "\(Self.self) sets appliesMembersFromVersion; implement applyMembers(_:at:)")
-    }
 
     public static var sessions: SessionSupport { .rebuilt }
     public mutating func keptSessions() throws -> [SessionRecord] { [] }
@@ -258,5 +226,12 @@ extension StateMachine {
     @inlinable
     public mutating func apply(_ batch: CommandBatch<Command>, into outputs: inout [Output]) throws {
         try batch.forEachCommand { command, id in outputs.append(try apply(command, at: id)) }
+    }
+}
+
+extension StateMachine where ApplyMembersResult == Never {
+    public static var appliesMembersFromVersion: UInt32? { nil }
+    public mutating func applyMembers(_ members: ClusterConfiguration, at id: LogID) throws -> Never {
+        throw RaftError(.stateMachine, "\(Self.self) sets appliesMembersFromVersion; implement applyMembers(_:at:)")
     }
 }

@@ -8,7 +8,7 @@
 /// As long as a majority of the voters with data answers, every acknowledged entry is on the disks of a majority of them. Only
 /// if too few answer does the witness count. If the last member with such an entry is then lost, too, the witness prevents
 /// the others from continuing without it.
-public struct WitnessMachine: StateMachine {
+public struct WitnessMachine: InMemoryStateMachine {
     /// A command of another state machine, which a witness neither reads nor proposes.
     public struct Command: ReplicatedCommand {
         public func encode(into bytes: inout [UInt8]) {}

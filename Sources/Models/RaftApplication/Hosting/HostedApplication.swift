@@ -1,7 +1,7 @@
 package import Raft
 
 /// The state machine that holds a ``ReplicatedApplication`` with its time, timers and effects. ``ApplicationEngine`` hides it.
-package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
+package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateMachine {
     /// The application's own state.
     package private(set) var application: Machine
     var context = ApplicationContext<Machine>()
@@ -129,9 +129,14 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
             let effect = context.effects[effectID]
             context.endEffect(effectID)
             if let effect {
-                part { TrapSubject(effect: effect, effectID, of: Machine.self, in: "gaveUp") }
+                let subject: @Sendable () -> TrapSubject = {
+                    TrapSubject(effect: effect, effectID, of: Machine.self, in: "gaveUp")
+                }
+                part(subject)
                 defer { part(nil) }
-                try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context)
+                do { try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context) } catch {
+                    throw PartFailure(error, in: subject())
+                }
             }
             return .upkeep
         case .repair(let time, let repair):
@@ -180,7 +185,9 @@ package struct HostedApplication<Machine: ReplicatedApplication>: StateMachine {
                 continue
             }
             isolation?.prepare(&context, for: timer)
-            do { try application.fire(timer, in: &context) } catch { throw TimerFailure(timer, error) }
+            do { try application.fire(timer, in: &context) } catch {
+                throw PartFailure(error, in: TrapSubject(timer: timer, of: Machine.self))
+            }
         }
         isolation?.finish(&context)
     }

@@ -2,7 +2,7 @@ package import Raft
 
 /// The state machine of the simulated cluster: a small key-value store. Each command has a unique serial number, so
 /// that the checker can recognize it everywhere.
-package struct SimulatedStore: StateMachine {
+package struct SimulatedStore: InMemoryStateMachine {
     package struct Command: ReplicatedCommand, Hashable {
         package enum Change: Hashable {
             case put(String)

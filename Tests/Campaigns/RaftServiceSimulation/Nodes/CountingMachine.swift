@@ -1,5 +1,5 @@
 /// The state machine of a ``RoutineSimulation``. It counts its commands, so each state has a place in one order.
-struct CountingMachine<Output: Sendable>: StateMachine {
+struct CountingMachine<Output: Sendable>: InMemoryStateMachine {
     struct Command: ReplicatedCommand {
         /// Unique in a run.
         let serial: UInt64

@@ -6,7 +6,7 @@ import Testing
 @testable import RaftStorage
 
 /// A state machine that keeps every byte it gets.
-struct Tape: StateMachine {
+struct Tape: InMemoryStateMachine {
     struct Piece: ReplicatedCommand {
         var bytes: [UInt8]
         func encode(into target: inout [UInt8]) { target += bytes }

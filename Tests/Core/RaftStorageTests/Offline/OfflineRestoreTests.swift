@@ -131,7 +131,7 @@ struct OfflineRestoreTests {
 }
 
 /// A state machine that refuses every snapshot.
-private struct Picky: StateMachine {
+private struct Picky: InMemoryStateMachine {
     mutating func apply(_ command: Tape.Piece, at id: LogID) -> Int { 0 }
     static let makesSnapshots = true
     mutating func snapshot() -> StateSnapshot { StateSnapshot { _ in } }

@@ -6,7 +6,7 @@ import Testing
 
 /// Real nodes in virtual time, whose states are lost at each start and can be falsified.
 final class FloorLab {
-    struct Sum: StateMachine {
+    struct Sum: InMemoryStateMachine {
         let total: Locked<Int64>
         static let execution = StateMachineExecution.inline
         static let makesSnapshots = true

@@ -37,7 +37,7 @@ struct StrandedMemberTests {
             return try RaftNode(
                 configuration: configuration, machine: Counter(), store: MemoryLogStore(),
                 transport: network.transport(for: id, on: loops.loop), loops: loops,
-                bootstrap: LocalCluster.members(ids), snapshots: store,
+                bootstrap: LocalCluster.members(ids), snapshots: store, peers: MemoryPeerMemory(),
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         }
         func until(_ isSo: () -> Bool) async throws { while !isSo() { try await Task.sleep(for: .milliseconds(2)) } }

@@ -152,7 +152,7 @@ struct AppliedMembersTests {
 
     @Test("A state machine that opts in without the method stops, and says what it lacks")
     func missingMethod() {
-        struct Forgetful: StateMachine {
+        struct Forgetful: InMemoryStateMachine {
             static let appliesMembersFromVersion: UInt32? = 2
             func apply(_ word: Word, at id: LogID) {}
         }
@@ -162,7 +162,7 @@ struct AppliedMembersTests {
 
     @Test("A trap in the method keeps this build from applying, and blames no command")
     func trap() throws {
-        struct Trapping: StateMachine {
+        struct Trapping: InMemoryStateMachine {
             static let appliesMembersFromVersion: UInt32? = 2
             func apply(_ word: Word, at id: LogID) {}
             func applyMembers(_ members: ClusterConfiguration, at id: LogID) { TrapScope.noteTrap() }
@@ -202,6 +202,7 @@ struct AppliedMembersTests {
                 configuration: settings, machine: Journal<From2>(), store: disk.log,
                 transport: network.transport(for: settings.id, on: loop),
                 loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), snapshots: disk.snapshots,
+                peers: MemoryPeerMemory(),
                 seed: settings.id.rawValue, logger: .silent)
         }
         for node in nodes { node.start { _ in } }
@@ -262,7 +263,8 @@ struct AppliedMembersTests {
             _ = try RaftNode(
                 configuration: Configuration(id: 1), machine: Journal<From2>(), store: MemoryLogStore(),
                 transport: LocalNetwork().transport(for: 1, on: loop),
-                loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop))
+                loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), snapshots: nil,
+                peers: MemoryPeerMemory())
         }
         #expect(error?.message.contains("raise applicationVersion") == true)
     }

@@ -18,6 +18,7 @@ struct ApplierRoomTests {
     /// Fails as late as possible: after the sessions have taken the run.
     struct Machine: StateMachine {
         static let sessions = SessionSupport.kept
+        let lastApplied: LogID? = nil
         let disk: Locked<Disk>
 
         func apply(_ command: Word, at id: LogID) -> Int { Int(id.index.rawValue) }

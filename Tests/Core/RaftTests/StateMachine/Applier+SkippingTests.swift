@@ -7,7 +7,7 @@ import Testing
 struct ApplierSkippingTests {
     /// Adds up numbers. NaN is encoded as no bytes, like the result of a JSON encoder whose error is ignored. A
     /// negative number makes the state machine throw.
-    struct Sum: StateMachine {
+    struct Sum: InMemoryStateMachine {
         struct Add: ReplicatedCommand {
             var amount: Double
             init(_ amount: Double) { self.amount = amount }
@@ -38,7 +38,8 @@ struct ApplierSkippingTests {
             node = try RaftNode(
                 configuration: settings, machine: Sum(), store: store, transport: StageTransport(),
                 loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop),
-                bootstrap: Desk<FollowerRules>.configuration([1]), seed: 5, logger: .silent)
+                bootstrap: Desk<FollowerRules>.configuration([1]), snapshots: nil, peers: MemoryPeerMemory(), seed: 5,
+                logger: .silent)
             node.start { _ in }
             loop.run()
         }

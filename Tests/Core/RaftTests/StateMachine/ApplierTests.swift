@@ -39,7 +39,7 @@ struct ApplierTests {
     }
 
     /// A state machine that keeps every command and fails at a chosen one.
-    struct Recorder: StateMachine {
+    struct Recorder: InMemoryStateMachine {
         struct Word: ReplicatedCommand {
             var text: String
             func encode(into bytes: inout [UInt8]) { bytes.append(contentsOf: text.utf8) }
@@ -257,7 +257,7 @@ struct ApplierTests {
     }
 
     /// A state machine that takes ten milliseconds per command, by a clock that the test controls.
-    struct Slow: StateMachine {
+    struct Slow: InMemoryStateMachine {
         let loop: ManualLoop
         var count = 0
         mutating func apply(_ command: Recorder.Word, at id: LogID) -> Int {

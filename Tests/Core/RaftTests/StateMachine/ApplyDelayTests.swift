@@ -7,7 +7,7 @@ import Testing
 @Suite("A busy follower applies many runs at once")
 struct ApplyDelayTests {
     /// Notes the number of entries in each of its runs.
-    private struct Runs: StateMachine {
+    private struct Runs: InMemoryStateMachine {
         let counts: Locked<[Int]>
 
         mutating func apply(_ command: ApplierTests.Recorder.Word, at id: LogID) {}
@@ -28,7 +28,8 @@ struct ApplyDelayTests {
             node = try RaftNode(
                 configuration: Configuration(id: 1), machine: Runs(counts: counts), store: MemoryLogStore(),
                 transport: StageTransport(), loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop),
-                bootstrap: Desk<FollowerRules>.configuration([1, 2, 3]), seed: 1,
+                bootstrap: Desk<FollowerRules>.configuration([1, 2, 3]), snapshots: nil, peers: MemoryPeerMemory(),
+                seed: 1,
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
             node.start { _ in }
             loop.run()

@@ -49,7 +49,7 @@ struct LostLoopTests {
         return try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: store,
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
     }
 
     private func expectClosedOnce() async throws {

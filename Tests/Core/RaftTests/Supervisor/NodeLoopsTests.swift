@@ -9,7 +9,7 @@ struct NodeLoopsTests {
         try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
     }
 
     @Test("Several nodes can share loops until the last node ends; after that the loops are refused")
@@ -42,7 +42,7 @@ struct NodeLoopsTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Counter(), store: store,
             transport: LocalNetwork().transport(for: 1, on: loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: .silent)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: .silent)
         try await node.start()
         try await node.untilLeader()
         let results = Results()

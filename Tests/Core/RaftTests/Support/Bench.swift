@@ -24,7 +24,8 @@ final class Bench {
         node = try RaftNode(
             configuration: settings, machine: Counter(), store: store, transport: transport,
             loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop) { [loop] in loop.halt() },
-            bootstrap: members.map { Desk<FollowerRules>.configuration($0) }, seed: 5, logger: logger)
+            bootstrap: members.map { Desk<FollowerRules>.configuration($0) }, snapshots: nil, peers: MemoryPeerMemory(),
+            seed: 5, logger: logger)
     }
 
     func start() {

@@ -1,7 +1,7 @@
 import Raft
 
 /// A minimal state machine that shows whether commands were lost, repeated or reordered.
-struct Counter: StateMachine {
+struct Counter: InMemoryStateMachine {
     struct Add: ReplicatedCommand, Equatable {
         var amount: Int64
         init(_ amount: Int64) { self.amount = amount }

@@ -2,7 +2,7 @@ import Raft
 
 // block: struct Add
 
-struct Counter: StateMachine {
+struct Counter: InMemoryStateMachine {
     struct BadSnapshot: Error {}
     var total = 0
     mutating func apply(_ command: Add, at id: LogID) -> Int { total }
@@ -10,7 +10,7 @@ struct Counter: StateMachine {
     // block: static let makesSnapshots
 }
 
-struct Jobs: StateMachine {
+struct Jobs: InMemoryStateMachine {
     mutating func apply(_ command: Add, at id: LogID) -> Int { owners.count }
 
     // block: static let appliesMembersFromVersion

@@ -51,7 +51,7 @@ struct EtcdLab {
                     .init(
                         id: $0, address: "local:\($0)", preference: $0 == 1 ? .ordinary : others,
                         isWitness: $0 == witness)
-                }))
+                }), snapshots: nil, peers: MemoryPeerMemory())
         let limits = KeyValueFrontend.Limits(
             ProcessSettings(.server, Configuration(id: 1)))
         let watchLoop = MultiThreadedEventLoopGroup.singleton.next()

@@ -40,7 +40,8 @@ struct KeyValueFrontendTests {
         let node = try RaftNode(
             configuration: Configuration(id: 1), machine: machine, store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]))
+            bootstrap: try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: nil,
+            peers: MemoryPeerMemory())
         return (node, published)
     }
 
@@ -142,7 +143,8 @@ struct KeyValueFrontendTests {
             return try RaftNode(
                 configuration: Configuration(id: id), machine: machine, store: MemoryLogStore(),
                 transport: network.transport(for: id, on: loops[at].loop), loops: loops[at],
-                bootstrap: at == 0 ? try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]) : nil)
+                bootstrap: at == 0 ? try ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]) : nil,
+                snapshots: nil, peers: MemoryPeerMemory())
         }
         let front = KeyValueFrontend(node: nodes[1], published[1], Self.limits) { loops[1].loop.now }
         for node in nodes { try await node.start() }

@@ -9,7 +9,7 @@ import TestSupport
 
 /// Two voters on real sockets and directories. Node 1 leads and is in paris, node 2 follows and is in rome.
 struct EmbeddedPair {
-    struct Sum: StateMachine {
+    struct Sum: InMemoryStateMachine {
         struct Add: ReplicatedCommand {
             var amount: UInt8 = 1
             init() {}

@@ -95,7 +95,7 @@ struct StateMachineConformanceTests {
 }
 
 /// Adds up numbers in memory.
-struct Tally: StateMachine {
+struct Tally: InMemoryStateMachine {
     struct Add: ReplicatedCommand {
         var amount: UInt8
         init(amount: UInt8) { self.amount = amount }
@@ -113,7 +113,7 @@ struct Tally: StateMachine {
 }
 
 /// Traps on bytes that it should refuse.
-private struct Trap: StateMachine {
+private struct Trap: InMemoryStateMachine {
     struct Add: ReplicatedCommand {
         var amount: UInt8
         func encode(into bytes: inout [UInt8]) { bytes.append(amount) }

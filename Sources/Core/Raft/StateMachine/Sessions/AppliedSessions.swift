@@ -62,10 +62,10 @@ final class AppliedSessions<Machine: StateMachine> {
 
     /// Refuses a state machine whose sessions a restart would lose. It does so at the first start, while the state is empty.
     func check(_ machine: inout Machine) throws(RaftError) {
-        guard Machine.sessions == .rebuilt, !DefaultLastApplied.isUsed(by: &machine) else { return }
+        guard Machine.sessions == .rebuilt, !machine.isInMemory else { return }
         throw RaftError(
             .stateMachine,
-            "\(Machine.self) implements lastApplied, so it has files of its own, but it does not say whether client sessions are in them. For a new cluster, return .kept from `sessions` and store them, so that each write is applied once. If other members run it without `sessions`, return .none, because a session would stop them. If the state is in memory, remove lastApplied"
+            "\(Machine.self) implements lastApplied, so it has files of its own, but it does not say whether client sessions are in them. For a new cluster, return .kept from `sessions` and store them, so that each write is applied once. If other members run it without `sessions`, return .none, because a session would stop them. If the state is in memory, remove lastApplied, and conform to InMemoryStateMachine"
         )
     }
 

@@ -53,7 +53,7 @@ struct ForwardedWritesTests {
 
     @Test("A command whose output is too large to send is applied, but its caller gets an unknown outcome")
     func largeOutput() throws {
-        struct Large: StateMachine {
+        struct Large: InMemoryStateMachine {
             mutating func apply(_ command: Counter.Add, at id: LogID) -> [UInt8] { [] }
         }
         var bytes: [UInt8] = []
@@ -73,7 +73,7 @@ struct ForwardedWritesTests {
 
     @Test("A state machine whose outputs have no encoding accepts no forwarded writes")
     func noCodec() {
-        struct Plain: StateMachine {
+        struct Plain: InMemoryStateMachine {
             struct Found: Sendable {}
             mutating func apply(_ command: Counter.Add, at id: LogID) -> Found { Found() }
         }

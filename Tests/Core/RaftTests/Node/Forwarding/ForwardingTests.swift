@@ -23,7 +23,7 @@ private struct ForwardingCluster {
                 try RaftNode(
                     configuration: configuration, machine: Counter(), store: MemoryLogStore(),
                     transport: network.transport(for: NodeID(id), on: loops.loop), loops: loops,
-                    bootstrap: LocalCluster.members([1, 2, 3]),
+                    bootstrap: LocalCluster.members([1, 2, 3]), snapshots: nil, peers: MemoryPeerMemory(),
                     refusesForwarded: { [seen] from, caller in
                         seen.withLock { $0.append((from, caller)) }
                         return caller?.identity == "stranger" ? "this caller is not known here" : nil

@@ -30,7 +30,8 @@ struct LoopTaskExecutorTests {
         let node = try RaftNode(
             configuration: .init(id: 1), machine: Tally(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]))
+            bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: nil,
+            peers: MemoryPeerMemory())
         try await node.start()
         _ = try await node.untilLeader(within: .seconds(60))
         let total = try await Task(executorPreference: node.taskExecutor) {
@@ -44,7 +45,7 @@ struct LoopTaskExecutorTests {
     }
 }
 
-private struct Tally: StateMachine {
+private struct Tally: InMemoryStateMachine {
     struct Add: ReplicatedCommand {
         init() {}
         init(decoding bytes: ArraySlice<UInt8>) {}

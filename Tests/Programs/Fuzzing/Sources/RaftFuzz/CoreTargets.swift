@@ -66,7 +66,7 @@ enum CoreTargets {
                 node = try RaftNode(
                     configuration: settings, machine: Tally(), store: MemoryLogStore(), transport: wire,
                     loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop), bootstrap: members([1, 2, 3]),
-                    snapshots: MemorySnapshotStore(), seed: 7,
+                    snapshots: MemorySnapshotStore(), peers: MemoryPeerMemory(), seed: 7,
                     logger: Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() })
             } catch { fatalError("\(error)") }
             node.start { _ in }

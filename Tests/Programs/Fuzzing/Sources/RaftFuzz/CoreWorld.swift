@@ -110,7 +110,7 @@ final class HandReply: ReplyPath {
 }
 
 /// A state machine that counts commands.
-struct Tally: StateMachine {
+struct Tally: InMemoryStateMachine {
     struct Add: ReplicatedCommand {
         func encode(into bytes: inout [UInt8]) { bytes.append(1) }
         init() {}
