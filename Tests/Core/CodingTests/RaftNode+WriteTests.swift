@@ -11,7 +11,7 @@ private struct Job: Codable, Equatable {
 }
 
 /// Returns the same output for each command.
-private struct Constant<Output: Sendable>: StateMachine {
+private struct Constant<Output: Sendable>: InMemoryStateMachine {
     struct Ping: ReplicatedCommand, Codable {}
     let output: Output
     func apply(_ command: Ping, at id: LogID) -> Output { output }
@@ -31,7 +31,8 @@ struct CodableWriteTests {
             let loops = NodeLoops.threads()
             return try RaftNode(
                 configuration: .init(id: id), machine: Constant(output: output), store: MemoryLogStore(),
-                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members, logger: logger)
+                transport: network.transport(for: id, on: loops.loop), loops: loops, bootstrap: members, snapshots: nil,
+                peers: MemoryPeerMemory(), logger: logger)
         }
         for node in nodes { try await node.start() }
         for node in nodes { try await body(node) }

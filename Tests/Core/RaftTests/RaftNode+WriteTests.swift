@@ -22,7 +22,7 @@ private struct Members<Machine: StateMachine & Sendable> {
             let node = try RaftNode(
                 configuration: configuration, machine: machine(), store: MemoryLogStore(),
                 transport: network.transport(for: id, on: loops.loop), loops: loops,
-                bootstrap: LocalCluster.members([1, 2, 3]), logger: logger)
+                bootstrap: LocalCluster.members([1, 2, 3]), snapshots: nil, peers: MemoryPeerMemory(), logger: logger)
             try await node.start()
             nodes.append(node)
         }
@@ -46,7 +46,7 @@ private struct Members<Machine: StateMachine & Sendable> {
 }
 
 /// Remembers the entry of each command, and returns nothing.
-private struct Silent: StateMachine {
+private struct Silent: InMemoryStateMachine {
     var entries: [Int64: [LogID]] = [:]
     mutating func apply(_ command: Counter.Add, at id: LogID) { entries[command.amount, default: []].append(id) }
 }
@@ -181,7 +181,7 @@ struct RaftNodeWriteTests {
 
     @Test("The first write of a new cluster waits until the leader has recorded the program's version")
     func firstVersion() async throws {
-        struct Versioned: StateMachine {
+        struct Versioned: InMemoryStateMachine {
             struct Command: ReplicatedCommand {
                 var requiredVersion: UInt32 { 2 }
                 init() {}
@@ -195,6 +195,36 @@ struct RaftNodeWriteTests {
             settings.electionTimeout = .seconds(1)...(.seconds(20))
         }
         #expect(try await members.nodes[0].write(.init(), timeout: Self.patience) == 1)
+        await members.stop()
+    }
+
+    @Test("Work that a leader's task has left behind is refused in later terms, even if the same node leads again")
+    func fencedWrite() async throws {
+        let members = try await Members(Counter.init) { $0.electionTimeout = .seconds(5)...(.seconds(6)) }
+        let node = try await members.leaderFirst()[0]
+        let (leftovers, leave) = AsyncStream.makeStream(of: Task<[RaftError.Code?], any Error>.self)
+        let job = Task {
+            try await node.whileLeader { term in
+                try await node.write(.init(1))
+                // Nothing cancels this task.
+                let leftover = Task {
+                    _ = try await node.until { $0.role == .leader && $0.currentTerm > term }
+                    let written = await #expect(throws: RaftError.self) { try await node.write(.init(10)) }
+                    let proposed = await #expect(throws: RaftError.self) { try await node.propose(.init(10)) }
+                    let batch = await node.propose(all: [.init(10)])
+                    try node.submit(.init(10))
+                    _ = try await Task.detached { try await node.write(.init(100)) }.value
+                    return [written?.code, proposed?.code, batch[0].failure?.code]
+                }
+                leave.yield(leftover)
+            }
+        }
+        let leftover = try #require(await leftovers.first { _ in true })
+        job.cancel()
+        try await node.leadership.transfer()
+        try await members.leaderFirst()[0].leadership.transfer(to: node.settings.id)
+        #expect(try await leftover.value == [.leaderChanged, .leaderChanged, .leaderChanged])
+        #expect(try await node.query { $0.total } == 101)
         await members.stop()
     }
 
@@ -246,7 +276,7 @@ struct RaftNodeWriteTests {
         let node = try RaftNode(
             configuration: LocalCluster.configuration(1), machine: Filed(), store: MemoryLogStore(),
             transport: LocalNetwork().transport(for: 1, on: loops.loop), loops: loops,
-            bootstrap: LocalCluster.members([1]), logger: logger)
+            bootstrap: LocalCluster.members([1]), snapshots: nil, peers: MemoryPeerMemory(), logger: logger)
         let error = await #expect(throws: RaftError.self) { try await node.start() }
         #expect(error?.code == .stateMachine && error?.message.contains("return .kept from `sessions`") == true)
     }

@@ -9,7 +9,7 @@
 public struct ProposalOptions: Sendable {
     /// How long the caller waits; nil for as long as it takes. Not above zero: nothing is proposed.
     public var timeout: Duration?
-    /// The only term in which this node may take the command as leader; nil for any. See ``NodeStatus/currentTerm``.
+    /// The only term in which this node may take the command as leader; nil for any, or for that of ``RaftNode/whileLeader(_:)``.
     /// It does not prevent another write between a read and this command.
     public var term: Term?
     /// Which command of a session it is, so that it is applied once however often it is proposed; nil for none. See

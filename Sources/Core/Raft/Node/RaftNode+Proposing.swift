@@ -19,7 +19,7 @@ extension RaftNode {
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions()
     ) async throws(RaftError) -> Machine.Output {
         if let engine { return try await engine.propose(command, options: options) }
-        return try await output(of: command, options)
+        return try await output(of: command, options.fenced(for: mailbox))
     }
 
     /// Like ``propose(_:options:)``, without a task. `completion` is called once: with an output of this leader on the state

@@ -3,8 +3,11 @@ extension RaftNode {
     /// cancelled when the node no longer leads, and must end before the next one begins. Returns when the calling task is
     /// cancelled, the node has stopped, or the service group of its `RaftNodeService` shuts down.
     ///
-    /// A leader that is cut off needs up to an election timeout to notice it, so the tasks of two members can overlap. Pass
-    /// the term in `ProposalOptions.term`, or to other systems as a fencing token.
+    /// The writes and proposals of `body` to this node are accepted only in its term, and otherwise fail with
+    /// ``RaftError/Code/leaderChanged``. That holds for its child tasks and each `Task` too, but not for `Task.detached`.
+    ///
+    /// A leader that is cut off needs up to an election timeout to notice it, so the tasks of two members can overlap. Give
+    /// other systems the term as a fencing token.
     ///
     /// - Throws: the error of `body`, unless the node has lost its leadership by then.
     public func whileLeader(_ body: @escaping @Sendable (Term) async throws -> Void) async throws {
@@ -31,7 +34,10 @@ extension RaftNode {
                 }
                 group.addTask {
                     guard await self.confirmLeading(term) else { return false }
-                    do { try await body(term) } catch { if await self.confirmLeading(term) { throw error } }
+                    let fence = TermFence(node: self.mailbox, term: term, outer: TermFence.current)
+                    do { try await TermFence.$current.withValue(fence) { try await body(term) } } catch {
+                        if await self.confirmLeading(term) { throw error }
+                    }
                     return false
                 }
                 while try await group.next() == false {}
@@ -47,6 +53,38 @@ extension RaftNode {
             _ = try? await until(within: .milliseconds(100)) { !$0.leads(in: term) }
         }
         return false
+    }
+}
+
+/// Ties the commands that a task gives one node to one term.
+final class TermFence: Sendable {
+    @TaskLocal static var current: TermFence?
+
+    /// The program's node and the one underneath share their mailbox.
+    private let node: MessageQueue<Message>
+    private let term: Term
+    /// That of an enclosing `whileLeader`, as for another group.
+    private let outer: TermFence?
+
+    init(node: MessageQueue<Message>, term: Term, outer: TermFence?) {
+        self.node = node
+        self.term = term
+        self.outer = outer
+    }
+
+    /// Nil outside this node's `whileLeader`.
+    static func term(for node: MessageQueue<Message>) -> Term? {
+        var fence = current
+        while let next = fence, next.node !== node { fence = next.outer }
+        return fence?.term
+    }
+}
+
+extension ProposalOptions {
+    func fenced(for node: MessageQueue<Message>) -> ProposalOptions {
+        var options = self
+        if term == nil { options.term = TermFence.term(for: node) }
+        return options
     }
 }
 

@@ -92,6 +92,7 @@ extension RaftNode {
     ///     ``RaftError/Code/notLeader`` at a node that was removed.
     ///   - ``RaftError/Code/tooLarge``, ``RaftError/Code/corrupt``, ``RaftError/Code/unsupportedByMembers``,
     ///     ``RaftError/Code/outOfSpace``: the command was refused.
+    ///   - ``RaftError/Code/leaderChanged``: the caller runs in ``whileLeader(_:)``, and that term has ended.
     ///   - ``RaftError/Code/invalidConfiguration``: the output has another type than those above.
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/replyDropped``, ``RaftError/Code/sessionExpired``: a reply
     ///     was lost, and no session has it. `docs/reference/cluster.md` says when that can happen.
@@ -131,7 +132,7 @@ extension RaftNode {
     ) async throws(RaftError) -> Machine.Output {
         if let engine { return try await engine.write(command, timeout: timeout, entry: entry) }
         try checkCancellation()
-        let write = try beginWrite(command, timeout: timeout, entry: entry)
+        let write = try beginWrite(command, timeout: timeout, entry: entry, term: TermFence.term(for: mailbox))
         await write.untilEnded()
         // The program's decoder runs in the caller's task, where it delays nobody else.
         return try output(in: reply(to: write))

@@ -6,6 +6,8 @@ final class QueuedWrite: TaskCall, @unchecked Sendable {
     /// Has its session once it has a number.
     var command: EncodedCommand
     let deadline: Instant
+    /// The only term in which a leader may take it; nil for any. Set before the queue gets the write.
+    var term: Term?
     /// Whether an attempt has no answer yet.
     var isUnderWay = false
     /// Whether an attempt has failed that may have had an effect.

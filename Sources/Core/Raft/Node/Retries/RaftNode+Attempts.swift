@@ -25,7 +25,7 @@ extension RaftNode {
     /// - Parameter completion: called once, on any thread, unless this method throws. Nil for a task.
     @inline(__always)
     func beginWrite(
-        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?,
+        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?, term: Term? = nil,
         completion: (@Sendable (QueuedWrite) -> Void)? = nil
     ) throws(RaftError) -> QueuedWrite {
         let write: QueuedWrite
@@ -40,6 +40,7 @@ extension RaftNode {
             throw error
         }
         write.count(in: writeCounter)
+        write.term = term
         if let entry { write.command.entry = entry }
         if let completion { write.completion = completion }
         let (hasEnded, needsSending) = writes.withLock { schedule in
@@ -113,7 +114,9 @@ extension RaftNode {
         var start = 0
         while start < ready.count {
             let most = min(start + limit, ready.count)
-            let end = max(start + 1, commands[start..<most].firstIndex { $0.entry != nil } ?? most)
+            let term = ready[start].term
+            let unlike = (start..<most).first { commands[$0].entry != nil || ready[$0].term != term }
+            let end = max(start + 1, unlike ?? most)
             if end - start == ready.count { return attempt(ready, commands) }
             attempt(Array(ready[start..<end]), Array(commands[start..<end]))
             start = end
@@ -136,10 +139,10 @@ extension RaftNode {
         }
     }
 
-    /// - Parameter batch: a command whose caller wants the entry is alone.
+    /// - Parameter batch: all for the same term. A command whose caller wants the entry is alone.
     private func attempt(_ batch: [QueuedWrite], _ commands: [EncodedCommand]) {
         guard let codec = outputCodec, let deadline = batch.lazy.map(\.deadline).max() else { return }
-        let options = ProposalOptions(timeout: deadline - loop.now, forwarding: .toLeader())
+        let options = ProposalOptions(timeout: deadline - loop.now, term: batch[0].term, forwarding: .toLeader())
         propose(commands, options: options) { output in
             .success(codec.encode(output))
         } completion: { [self] replies in

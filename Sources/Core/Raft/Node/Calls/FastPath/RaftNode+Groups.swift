@@ -73,6 +73,7 @@ extension RaftNode {
             for _ in commands { failure(error) }
             return
         }
+        let options = options.fenced(for: mailbox)
         if let engine {
             for result in await engine.propose(all: commands, options: options) {
                 do { success(try result.get()) } catch { failure(error) }
