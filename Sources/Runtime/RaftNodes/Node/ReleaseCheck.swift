@@ -91,7 +91,7 @@ package struct ReleaseCheck: Sendable {
     private func compareOutlines(hasData: Bool, hosts: [NodeID: [UInt8]]) throws(RaftError) {
         try judge(outline.flaws(after: earlier, hasData: hasData), "this program has a fault", remedy: "Correct it")
         let remedy =
-            "Use optional properties without a value, and a migration. To start all the same, set acceptsChangedReplay"
+            "Keep the type, and add optional properties without a value, or a migration. To start all the same, set acceptsChangedReplay"
         if let earlier, isNewProgram {
             let wasUnchecked = ReleaseOutline.hasDeferredChecks(earlier)
             let other = wasUnchecked ? "an earlier one" : "the last one"

@@ -79,7 +79,7 @@ package struct ReleaseOutline: @unchecked Sendable {
     package private(set) var probeFailures: [String] = []
     private(set) var record: Record
     private let code: UInt64?
-    private var types: [String: any Codable.Type] = [:]
+    private var types: [String: Any.Type] = [:]
     private var messages: [String] = []
     /// Whether the library makes the initial states, and restores them from snapshots at any time.
     private(set) var isOfActors = false
@@ -114,9 +114,12 @@ package struct ReleaseOutline: @unchecked Sendable {
     // MARK: Describing
 
     private static let machine = "the state"
+    private static let output = "the output"
 
     package mutating func add<Machine: StateMachine>(machine: Machine?, migrations: Migrations<Machine>) {
         add(Machine.Command.self, as: "the command")
+        // Sessions store outputs, and the leader sends them to other members and to clients.
+        if OutputCodec<Machine.Output>.found != nil { types[Self.output] = Machine.Output.self }
         add(migrations, as: Self.machine)
         guard Machine.sessions != .kept, Machine.makesSnapshots else { return }
         add(Machine.self, as: Self.machine)
@@ -154,8 +157,8 @@ package struct ReleaseOutline: @unchecked Sendable {
     }
 
     package mutating func add(_ type: Any.Type, as subject: String) {
-        guard let coded = type as? any Codable.Type, type != Never.self else { return }
-        types[subject] = coded
+        guard type is any Codable.Type, type != Never.self else { return }
+        types[subject] = type
     }
 
     private mutating func add(_ migrations: Migrations<some Any>, as subject: String) {
@@ -191,7 +194,12 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
         let subjects = types.sorted { $0.key < $1.key }
         let findings = DecoderProbe.examine { probe in
-            subjects.map { subject, type in (subject, ShapeBuilder.shape(of: type, probe), probe.takeFailures()) }
+            subjects.map { subject, type in
+                let shape =
+                    subject == Self.output
+                    ? ShapeBuilder.shape(ofOutput: type, probe) : ShapeBuilder.shape(of: type, probe)
+                return (subject, shape, probe.takeFailures())
+            }
         }
         for (subject, shape, failures) in findings {
             record.storedShapes?[subject] = shape
@@ -286,12 +294,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         let changes = DecoderProbe.examine { probe in
             types.keys.sorted().map { ($0, changesOfShape(of: $0, since: other, probe)) }
         }
-        for (subject, texts) in changes {
-            found += texts.map {
-                // A state machine whose snapshots are unreadable may still start from its whole log.
-                Objection(text: "in \(subject), \($0)", isDecisive: subject != Self.machine)
-            }
-        }
+        for (subject, texts) in changes { found += texts.map { Objection(text: "in \(subject), \($0)") } }
         if other.version == record.version { found += messages.compactMap { forgottenVersion(of: $0, since: other) } }
         return found
     }
@@ -311,9 +314,11 @@ package struct ReleaseOutline: @unchecked Sendable {
     }
 
     private func changesOfShape(of subject: String, since other: Record, _ probe: DecoderProbe) -> [String] {
-        guard let type = types[subject], let own = record.storedShapes?[subject] else { return [] }
-        var found =
-            other.shapes[subject]?.obstacles(for: type, mayBeEarlier: other.version == record.version, probe) ?? []
+        guard let own = record.storedShapes?[subject] else { return [] }
+        var found: [String] = []
+        if let reflected = other.shapes[subject], let type = types[subject] as? any Codable.Type {
+            found = reflected.obstacles(for: type, mayBeEarlier: other.version == record.version, probe)
+        }
         for earlier in other.allShapes(of: subject) {
             found += obstacles(from: earlier, to: own).filter { [found] in !found.contains($0) }
         }
@@ -326,7 +331,7 @@ package struct ReleaseOutline: @unchecked Sendable {
     }
 
     private func changeOfInitialState(of subject: String, since other: Record, stageCount: Int) -> String? {
-        guard let type = types[subject], let own = record.initialStates[subject],
+        guard let type = types[subject] as? any Codable.Type, let own = record.initialStates[subject],
             let earlier = other.initialStates[subject]
         else { return nil }
         for (new, old) in zip(own, earlier).prefix(stageCount) where new != old {

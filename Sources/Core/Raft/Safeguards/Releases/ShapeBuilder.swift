@@ -20,6 +20,26 @@ struct ShapeBuilder {
         return builder.shape
     }
 
+    static func shape(ofOutput type: Any.Type, _ probe: DecoderProbe) -> StoredShape {
+        var builder = ShapeBuilder(probe: probe)
+        _ = builder.position(of: OutputForm(of: type))
+        return builder.shape
+    }
+
+    private mutating func position(of output: OutputForm) -> Int {
+        switch output {
+        case .builtIn(let name): return append(Node(form: .library, typeName: name))
+        case .coded(let type): return position(of: type)
+        case .tagged(let name, let parts):
+            let own = append(Node(form: .library, typeName: name))
+            for (path, part) in parts.sorted(by: { $0.key < $1.key }) {
+                let inner = position(of: part)
+                shape.nodes[own].parts[path] = inner
+            }
+            return own
+        }
+    }
+
     private mutating func position(of type: Any.Type) -> Int {
         if let known = positions[ObjectIdentifier(type)] { return known }
         let position = append(Node(form: .unknown))

@@ -60,6 +60,9 @@ struct ShapeComparison {
         switch (old.form, new.form) {
         case _ where old.form == new.form: compareAlike(old, new, at: path)
         case (_, .optional): visit(pair.old, new.parts[""], at: path)
+        case (.unknown, .library) where new.parts.values.contains { newShape[$0].form == .unknown }:
+            // An output with its own bytes has got a byte in front of them.
+            report(path, "has become part of \(Self.name(of: new))")
         case (.unknown, _), (_, .unknown): break
         case (.optional, _): report(path, "is no longer optional")
         case (.rawValues, _): visit(old.parts[""], pair.new, at: path)

@@ -7,7 +7,7 @@ struct ShapeOrigin: Codable, Equatable, Sendable {
     /// A hash of which types are stored, because one program may run several services.
     var types: UInt64
 
-    init(code: UInt64, types: [String: any Codable.Type]) {
+    init(code: UInt64, types: [String: Any.Type]) {
         self.code = code
         let lines = types.map { "\($0.key): \(Self.name(of: $0.value))\n" }
         self.types = StableHash.fnv(lines.sorted().joined().utf8)

@@ -8,7 +8,8 @@ struct StoredShape: Codable, Equatable, Sendable {
         case pairs
         case properties, cases
         case rawValues = "raw values"
-        /// A type of the standard library or Foundation that only reads what it has written, such as `Decimal`.
+        /// A type of the standard library or Foundation that only reads what it has written, such as `Decimal`. Or
+        /// an output that is not CBOR: see ``OutputForm``.
         case library
         /// A type with a coding of its own, about which nothing is known.
         case unknown
