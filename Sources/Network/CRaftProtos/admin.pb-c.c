@@ -3563,7 +3563,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[47] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[48] =
 {
   {
     "id",
@@ -4129,6 +4129,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "differs_on_purpose",
+    162,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, differs_on_purpose),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -4143,6 +4155,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   14,   /* field[14] = configuration_term */
   32,   /* field[32] = copies */
   25,   /* field[25] = differing_members */
+  47,   /* field[47] = differs_on_purpose */
   18,   /* field[18] = failure_tolerance */
   43,   /* field[43] = handicaps */
   19,   /* field[19] = has_failure_tolerance */
@@ -4193,7 +4206,7 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[1
   { 130, 43 },
   { 150, 44 },
   { 160, 45 },
-  { 0, 47 }
+  { 0, 48 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4203,7 +4216,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  47,
+  48,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
   12,  raft__admin__v1__status_response__number_ranges,
@@ -6310,7 +6323,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__list_groups_request__descripto
   (ProtobufCMessageInit) raft__admin__v1__list_groups_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[20] =
+static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptors[21] =
 {
   {
     "group",
@@ -6552,11 +6565,24 @@ static const ProtobufCFieldDescriptor raft__admin__v1__replica__field_descriptor
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "differs_on_purpose",
+    27,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__Replica, differs_on_purpose),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__replica__field_indices_by_name[] = {
   4,   /* field[4] = applied */
   19,   /* field[19] = closure */
   17,   /* field[17] = cluster_version */
+  20,   /* field[20] = differs_on_purpose */
   12,   /* field[12] = durable_zones */
   8,   /* field[8] = generation */
   0,   /* field[0] = group */
@@ -6579,7 +6605,7 @@ static const ProtobufCIntRange raft__admin__v1__replica__number_ranges[2 + 1] =
 {
   { 1, 0 },
   { 20, 13 },
-  { 0, 20 }
+  { 0, 21 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
 {
@@ -6589,7 +6615,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__replica__descriptor =
   "Raft__Admin__V1__Replica",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__Replica),
-  20,
+  21,
   raft__admin__v1__replica__field_descriptors,
   raft__admin__v1__replica__field_indices_by_name,
   2,  raft__admin__v1__replica__number_ranges,

@@ -67,6 +67,7 @@ extension MemberStatus: MappedMessage {
         field(&comparedIndex, &message.compared_index)
         field(&writeStop, &message.write_stop)
         field(&isClosed, &message.is_closed)
+        field(&differsOnPurpose, &message.differs_on_purpose)
         field.list(&differingMembers, &message.differing_members, &message.n_differing_members)
     }
 }

@@ -116,6 +116,7 @@ package struct GroupList: Hashable, MappedMessage {
         package var writeStop: String?
         /// See ``NodeStatus/closure``.
         package var closure: String?
+        package var differsOnPurpose = false
 
         package init(of group: String) { self.group = group }
     }
@@ -254,5 +255,6 @@ extension GroupList.Replica: MappedMessage {
         field(&clusterVersion, &message.cluster_version)
         field(&writeStop, &message.write_stop)
         field(&closure, &message.closure)
+        field(&differsOnPurpose, &message.differs_on_purpose)
     }
 }

@@ -181,6 +181,7 @@ public struct MemberStatus: Hashable, Sendable {
     package var writeStop: String?
     /// Whether the node serves nothing because its state differs. ``unavailableReason`` says where.
     package var isClosed = false
+    package var differsOnPurpose = false
     /// The last entry after which the leader has compared the members' states; 0 if it has not yet. Set only by a
     /// leader.
     public var comparedIndex: LogIndex = 0

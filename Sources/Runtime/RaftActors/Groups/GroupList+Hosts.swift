@@ -82,6 +82,7 @@ extension GroupList.Replica {
         recordedZone = node.configuration?.zone(of: node.id)
         writeStop = node.currentWriteStop
         closure = node.closure
+        differsOnPurpose = node.difference?.isIntended == true
         problem = Self.problem(of: node)
         if node.role == .stopped, node.stopReason == nil {
             role = "starting"

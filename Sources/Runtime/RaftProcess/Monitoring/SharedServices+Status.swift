@@ -121,6 +121,7 @@ extension MemberStatus {
         differingMembers = status.differingMembers
         writeStop = status.currentWriteStop
         isClosed = status.difference != nil
+        differsOnPurpose = status.difference?.isIntended == true
         comparedIndex = status.comparedIndex
         snapshotProblem = status.snapshotProblem?.cut(toBytes: 1000)
         noLeaderReason = status.noLeaderReason

@@ -72,6 +72,7 @@ extension GroupTable {
         // A leader's problem may be about another member, such as the one that is to stop.
         member.problem = host?.problem ?? (role == .leader || replica.onlyHolds ? nil : replica.problem)
         member.differs = replica.closure != nil
+        member.differsOnPurpose = replica.differsOnPurpose
         member.followsLeader = hasRole && replica.term == best.term && replica.leader == best.leader
         member.isCaughtUp = replica.movingFrom == nil && !replica.isLacking && !replica.isJoint && lag <= maximumLag
         return member

@@ -22,6 +22,7 @@ extension ClusterStatus {
         member.problem = own?.stopReason ?? own?.unavailableReason
         member.unreached = own?.links?.missing ?? []
         member.differs = own?.isClosed == true || leader.differingMembers.contains(member.id)
+        member.differsOnPurpose = own?.differsOnPurpose == true
         guard member.id != leader.id else { return member }
         let peer = leader.peers.first { $0.id == recorded.id }
         member.followsLeader = own?.leader?.id == leader.id

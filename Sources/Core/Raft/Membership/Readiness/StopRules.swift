@@ -20,6 +20,9 @@ package enum StopRules {
         /// The members that it is not known to reach. Empty for a release that reports no links, so that upgrades go on.
         package var unreached: [NodeID] = []
 
+        /// Whether it is closed because its release changes results on purpose.
+        package var differsOnPurpose = false
+
         // Whether the leader reports that the member's state differs.
         package var differs = false
         package var isReachedByLeader = true
@@ -86,9 +89,13 @@ package enum StopRules {
             && group.members.contains { stopping.contains($0.id) }
         // A closed leader serves nothing, and has no snapshot for a member that is behind.
         let isLeaderClosed = group.members.contains { $0.id == group.leader && $0.differs }
-        let left = group.members.filter { member in
-            guard !stopping.contains(member.id) else { return false }
-            return member.fault == nil || areClosed && member.takesPart && (member.differs || isLeaderClosed)
+        let others = group.members.filter { !stopping.contains($0.id) }
+        // Under load, an updated member stays closed until the rollout ends. Meanwhile one voter must keep the state that answered.
+        let hasOpenVoter = others.contains { $0.fault == nil && $0.isVoter && !$0.isWitness }
+        let left = others.filter { member in
+            if member.fault == nil { return true }
+            guard member.takesPart else { return false }
+            return areClosed && (member.differs || isLeaderClosed) || member.differsOnPurpose && hasOpenVoter
         }
         if let shortage = shortage(among: left, in: group) { return shortage }
         if hasConnectedMajority(among: left, in: group) { return nil }
@@ -117,9 +124,6 @@ package enum StopRules {
         for member in group.members where !stopping.contains(member.id) {
             if let fault = member.fault { parts.append("\(noun) \(member.id) \(fault)") }
             if member.awaitsVote { parts.append("\(noun) \(member.id) waits for its vote") }
-        }
-        if group.members.contains(where: { $0.differs && $0.takesPart && !stopping.contains($0.id) }) {
-            parts.append("if a release changes results on purpose, pause the writes until all members run it")
         }
         return parts.joined(separator: "; ")
     }

@@ -6,6 +6,8 @@ package struct StateDifference: Hashable, Sendable {
     package let text: String
     /// Whether another build has given one of the two answers.
     package var isFromOtherBuild = false
+    /// Whether the member's release has declared a change: see ``Configuration/acceptsChangedReplay``.
+    package var isIntended = false
     /// Whether a start could not find it again, so that it is recorded on disk.
     var outlastsRestart = false
     /// False if the state machine makes no snapshots.
@@ -34,6 +36,7 @@ extension NodeState {
     mutating func close(for found: StateDifference, _ effects: inout Effects) {
         var found = found
         found.isRepairable = snapshots.isEnabled
+        found.isIntended = settings.acceptsChangedReplay
         difference = found
         let advice =
             settings.environment.trustsMajority

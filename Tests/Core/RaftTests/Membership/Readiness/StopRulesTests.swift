@@ -40,23 +40,35 @@ struct StopRulesTests {
 
     @Test("A member with a fault does not count and is not ready, but may stop itself")
     func faults() {
-        func check(_ text: String, advice: String = "", _ change: (inout StopRules.Member) -> Void) {
+        func check(_ text: String, _ change: (inout StopRules.Member) -> Void) {
             var group = group()
             change(&group.members[1])
             let refusal = StopRules.refusal(ofStopping: [3], in: group)
-            #expect(refusal?.hasSuffix("1 would be left; node 2 \(text)\(advice)") == true)
+            #expect(refusal?.hasSuffix("1 would be left; node 2 \(text)") == true)
             #expect(obstacle([2], group) == nil)
             #expect(StopRules.unreadiness(of: 2, in: group) == "it \(text)")
         }
         check("does not answer") { $0.answers = false }
         check("has a full disk") { $0.isFull = true }
         check("does not serve: it starts") { $0.problem = "it starts" }
-        let pause = "; if a release changes results on purpose, pause the writes until all members run it"
-        check("has a state that differs", advice: pause) { $0.differs = true }
+        check("has a state that differs") { $0.differs = true }
         check("cannot be reached by the leader") { $0.isReachedByLeader = false }
         check("does not follow the leader") { $0.followsLeader = false }
         check("stores nothing") { $0.stall = "stores nothing" }
         check("is catching up") { $0.isCaughtUp = false }
+    }
+
+    @Test("A member that differs on purpose counts as a vote, while an open voter keeps the state that answered")
+    func intendedDifference() {
+        var group = group()
+        group.members[1].differs = true
+        #expect(obstacle([3], group) == .tooFewVoters(leftCount: 1))
+        group.members[1].differsOnPurpose = true
+        #expect(obstacle([3], group) == nil)
+        #expect(obstacle([1], group) == nil)
+        group.members[2].differs = true
+        group.members[2].differsOnPurpose = true
+        #expect(obstacle([1], group) == .tooFewVoters(leftCount: 0))
     }
 
     @Test("A closed leader may stop although a member is behind, which it could never fill")
