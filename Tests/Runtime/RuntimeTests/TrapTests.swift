@@ -50,6 +50,19 @@ struct TrapTests {
         }
     }
 
+    private struct Stock: ReplicatedApplication, Codable {
+        struct SoldOut: Error {}
+        var left = 10
+
+        mutating func apply(_ command: Counter.Add, in context: inout Context) throws -> Int {
+            guard command.amount <= left else { throw SoldOut() }
+            if command.amount < 0 { context.setTimer("audit", after: .milliseconds(1)) } else { left -= command.amount }
+            return left
+        }
+
+        func fire(_ timer: String, in context: inout Context) throws { throw SoldOut() }
+    }
+
     /// The process that traps runs the test again, and must use the same directory.
     private func directory(_ name: String) -> String {
         let owner = ProcessInfo.processInfo.environment["RAFT_TRAP_MARK"] == nil ? getpid() : getppid()
@@ -100,6 +113,31 @@ struct TrapTests {
         Shares.divisor.withLock { $0 = 2 }
         let total = try await add(0, inVersion: 3)
         #expect(total == 4)
+    }
+
+    @Test("An error of apply or of a timer stops the node once, and is then held like a trap", arguments: [99, -1])
+    func thrownError(amount: Int) async throws {
+        let (lab, directory) = (try RuntimeLab(), directory("thrown\(amount)"))
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        func run(_ body: @escaping @Sendable (RaftNode<Stock>) async throws -> Void) async throws {
+            try await withRaftNode(
+                id: 1, directory: directory, machine: Stock(), listen: "127.0.0.1:0", tls: lab.files(1),
+                members: [1: "127.0.0.1:9"], configure: RuntimeLab.quick, logger: lab.logger, body)
+        }
+        let error = await #expect(throws: RaftError.self) {
+            try await run { node in
+                try await node.write(.init(amount: 1))
+                _ = try? await node.write(.init(amount: amount))
+                try await Task.sleep(for: .seconds(600))
+            }
+        }
+        #expect(error?.message.contains("That counts as a trap") == true)
+        try await run { node in
+            #expect(try await node.write(.init(amount: 2), timeout: .seconds(600)) == 7)
+            let held = try #require(node.traps?.holds.first?.subject)
+            #expect(held.activity == (amount < 0 ? .timer : .command))
+            #expect(held.text.hasSuffix("by throwing SoldOut"))
+        }
     }
 
     @Test("A handler that is watched for traps uses up no attempt while its call waits for a rollout")

@@ -33,8 +33,10 @@ package struct NodeEnvironment: Sendable {
     package var replayCheck: ReplayCheck?
     /// Whether a ``Rehearsal`` replays entries that a snapshot covers. A developer changes all members at once, and often.
     package var rehearsesRecentEntries = true
-    /// Whether this is the replay for a recovery. An operator has chosen its state, and the new generation seals anew.
+    /// Whether this is the replay for a recovery. The new generation seals anew.
     var isRecovery = false
+    /// Whether an operator has chosen the state of a recovery, whatever the seals say.
+    var ignoresSeals = false
     /// Where the node notes the command that it is applying.
     package var applyMarks: ApplyMarks?
     /// Nil if nothing notices traps.

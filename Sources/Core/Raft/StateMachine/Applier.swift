@@ -54,6 +54,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private var clusterVersion = ClusterVersion.first
     private var clusterGenerationID: UInt64?
     private var isOpen = false
+    /// Whether the checks of the start are over.
+    private var hasStarted = false
     private var isClosed = false
     private(set) var failure: RaftError?
     /// What a state that is known to differ has thrown. Nothing more is applied, but another state may replace it.
@@ -287,6 +289,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             settings.environment.applyObserver?.began(machine, at: lastApplied, settings)
             let standing = seals.firstReport()
             start.findings.withLock { $0.seals = standing }
+            hasStarted = true
             done(.success(lastApplied == 0 ? applied : lastAppliedID))
         } catch {
             failure = error
@@ -321,7 +324,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
         let view = StateSnapshot { [traps] sink in try traps.runOnState(.savingState) { try state.write(to: sink) } }
         var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
-        if clusterVersion >= .seals {
+        if clusterVersion >= .seals, !settings.environment.isRecovery {
             front.seals = seals.encoded(through: lastApplied, hasMessages: takeSentMessages != nil)
         }
         return SnapshotBuilder.Source(
@@ -519,11 +522,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             return
         } catch {
             for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
-            let thrown = RaftError(.stateMachine, reason(error, first.firstIndex, through.index))
+            let text = reason(error, first.firstIndex, through.index)
             if gate.isOutvoted, settings.sealsAnswers, builder != nil {
-                failureOfWrongState = thrown
+                failureOfWrongState = RaftError(.stateMachine, text)
             } else {
-                fail(thrown)
+                fail(RaftError(.stateMachine, text + (contain(error, in: entries) ?? "")))
             }
             return
         }
@@ -833,6 +836,17 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         guard !failedCommand.isDecoded else { return "the state machine failed at entry \(id): \(error)" }
         return
             "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. Skipping it loses a write that may have been acknowledged. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
+    }
+
+    /// Treats an error of `apply` like a trap, and returns what follows from that. Nil if the error may come from the state
+    /// machine's files, or from the check of a start, which must change nothing.
+    private func contain(_ error: any Error, in entries: [EntryBatch]) -> String? {
+        guard let traps, hasStarted, let id = failedCommand.id, failedCommand.isDecoded, machine.isInMemory,
+            let batch = entries.first(where: { $0.firstIndex <= id.index && id.index <= $0.lastIndex })
+        else { return nil }
+        traps.recordError(error, at: batch[id.index.distance(above: batch.firstIndex)], of: Machine.Command.self)
+        return
+            ". That counts as a trap, so start the node again: see docs/library/traps.md. To refuse a command, return an output that says so"
     }
 
     /// Leaves out the entries that are skipped or passed over, and fails their callers.

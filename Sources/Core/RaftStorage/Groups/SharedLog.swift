@@ -400,7 +400,7 @@ package final class SharedLog: Activated, @unchecked Sendable {
             progress: { _ in })
         _ = try OfflineReplay.writeSnapshot(
             of: try machine(), log: store, recovered: recovered, manifests: manifests, to: target,
-            as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
+            as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings, acceptsLoss: plan.acceptsLoss)
         return plan
     }
 

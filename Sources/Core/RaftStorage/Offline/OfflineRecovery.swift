@@ -132,7 +132,8 @@ package final class OfflineRecovery: Sendable {
                         return manifest
                     },
                     progress: { progress(.writing($0)) }),
-                as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings)
+                as: SnapshotID(builder: plan.incarnation, number: 1), settings: settings,
+                acceptsLoss: plan.acceptsLoss)
         } willCommit: { () throws(RaftError) in
             guard succession?.isDrill != true else { return }
             try EndMark(in: source.path, fileSystem: source.fileSystem).leave(recoveredInto: path, as: plan.incarnation)

@@ -16,14 +16,3 @@ struct ShownValue {
     /// The same on every member: FNV-1a of the bytes.
     var id: String { String(StableHash.fnv(bytes), radix: 16) }
 }
-
-/// The error of an application's `fire`, with its timer.
-struct TimerFailure: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ timer: some Encodable, _ error: any Error) {
-        let shown = ShownValue(timer)
-        description =
-            "timer \(shown.id) (\(shown.text)) has thrown \(error). Correct the program, or skip the entry on every member (`raft log skip`): its timers are then held for `raft timer drop` or `raft timer resume`"
-    }
-}

@@ -9,12 +9,14 @@ package enum OfflineReplay {
     ///   - manifests: The snapshots that `store` can read, newest first.
     ///   - store: Receives the new snapshot.
     ///   - id: The id of the new snapshot.
+    ///   - acceptsLoss: Whether the state may contradict the answers that the log has sealed.
     /// - Returns: The manifest of the new snapshot, with the configuration from the log.
     /// - Throws: ``RaftError/Code/corrupt`` if the log and the snapshots do not fit together,
     ///   ``RaftError/Code/stateMachine``, ``RaftError/Code/snapshotFailed``, ``RaftError/Code/storage``.
     package static func writeSnapshot<Machine: StateMachine>(
         of machine: sending Machine, log: any LogStore, scanned: (any LogStore)? = nil, recovered: RecoveredLog,
-        manifests: [SnapshotManifest], to store: any SnapshotStore, as id: SnapshotID, settings: Configuration
+        manifests: [SnapshotManifest], to store: any SnapshotStore, as id: SnapshotID, settings: Configuration,
+        acceptsLoss: Bool = false
     ) throws(RaftError) -> SnapshotManifest {
         guard Machine.makesSnapshots else {
             throw RaftError(.snapshotFailed, "\(Machine.self) makes no snapshots")
@@ -25,6 +27,7 @@ package enum OfflineReplay {
         let passed = try PassedEntries.find(in: scanned ?? log, recovery, maximumBytes: settings.maximumApplyBytes)
         var settings = settings
         settings.environment.isRecovery = true
+        settings.environment.ignoresSeals = acceptsLoss || settings.acceptsChangedReplay
         // The ledger has the promises of the replica, which lives on if this fails.
         for trap in settings.environment.traps.take()?.held ?? [] where trap.cluster == settings.cluster {
             guard let place = trap.place, place.incarnation == recovery.log.incarnation, place.standing != .passed,
@@ -63,6 +66,11 @@ package enum OfflineReplay {
         mailbox.takeAll(into: &messages)
         for message in messages {
             switch message {
+            case .local(.seals(.differs(let difference))):
+                throw RaftError(
+                    .stateMachine,
+                    "recovery refused: the replay of node \(settings.id) \(difference.text), so it would contradict what callers were told. Recover with the build that has answered, or from a member with a later snapshot. To give up those answers, repeat the recovery with --accept-loss"
+                )
             case .local(.applyFailed(let error)): throw error
             case .local(.snapshotFailed(_, let error)): throw error
             case .local(.snapshotBuilt(let manifest)): return manifest

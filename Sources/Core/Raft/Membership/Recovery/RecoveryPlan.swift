@@ -25,6 +25,8 @@ package struct RecoveryPlan: Hashable, Sendable {
     /// The rule as it stands before any running member was asked.
     private let rule: RecoveryRule
 
+    package var acceptsLoss: Bool { rule.acceptsLoss }
+
     /// - Parameters:
     ///   - survivor: The data to continue from.
     ///   - others: The data of all other members whose directories are available, so that none with more data is

@@ -147,7 +147,7 @@ extension ByteReader {
 extension Configuration {
     /// Whether the state that answered wins. Otherwise only a majority of digests decides.
     var sealsAnswers: Bool {
-        comparesCodableStates && !environment.trustsMajority && !environment.isWitness && !environment.isRecovery
+        comparesCodableStates && !environment.trustsMajority && !environment.isWitness && !environment.ignoresSeals
     }
 
     /// Tells programs apart. All builds of the key-value server compute the same, so they count as one.

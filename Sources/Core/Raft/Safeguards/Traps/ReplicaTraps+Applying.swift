@@ -21,3 +21,15 @@ extension ReplicaTraps? {
         return try traps.run(scope, mayHang: true, body)
     }
 }
+
+extension ReplicaTraps {
+    /// Records an error of the program's `apply` as a trap at that entry.
+    ///
+    /// Only the error's type is named, because other callers see the text.
+    func recordError(_ error: any Error, at entry: Entry, of command: (some ReplicatedCommand).Type) {
+        let part = error as? PartFailure
+        let subject = (part?.subject ?? TrapSubject(entry, of: command))
+            .adding(", by throwing \(type(of: part?.cause ?? error))")
+        recordCulprit(ProcessEnd.Work(cluster: cluster, subject: subject, entry: entry.id))
+    }
+}

@@ -209,7 +209,7 @@ package final class ReplicaTraps: @unchecked Sendable {
     func isNew(_ index: LogIndex) -> Bool { index.rawValue > appliedBound.load(ordering: .acquiring) }
 
     /// Does nothing if the last process has recorded it itself.
-    private func recordCulprit(_ work: ProcessEnd.Work) {
+    func recordCulprit(_ work: ProcessEnd.Work) {
         if let entry = work.entry {
             guard !atEntries.contains(where: { $0.place?.entry == entry }) else { return }
         } else {

@@ -110,6 +110,17 @@ final class SealLab {
         try start(id, build)
     }
 
+    /// Kills a member, and applies its log as a recovery does.
+    func recover(_ id: NodeID, _ build: Build, acceptsLoss: Bool = false) throws {
+        kill(id)
+        let disk = try #require(disks[id])
+        defer { disk.log.close() }
+        _ = try OfflineReplay.writeSnapshot(
+            of: Jobs(build: build), log: disk.log, recovered: disk.log.open(), manifests: [], to: MemorySnapshotStore(),
+            as: SnapshotID(builder: Incarnation(rawValue: 9), number: 1), settings: Configuration(id: id),
+            acceptsLoss: acceptsLoss)
+    }
+
     var leader: RaftNode<Jobs>? { nodes.values.first { $0.status.role == .leader } }
     var closed: [NodeID] { nodes.filter(\.value.gate.isOutvoted).keys.sorted() }
 

@@ -10,6 +10,17 @@ struct SealTests {
     private let second = Build(position: 1)
     private let third = Build(position: 2)
 
+    @Test("A recovery whose replay contradicts an answer is refused, unless the loss is accepted")
+    func recovery() throws {
+        let lab = try SealLab([usual, usual, usual])
+        try lab.claim()
+        lab.pass(.seconds(1))
+        try lab.recover(2, usual)
+        let error = #expect(throws: RaftError.self) { try lab.recover(2, second) }
+        #expect(error?.message.contains(#"command "claim", so it would contradict"#) == true)
+        try lab.recover(2, second, acceptsLoss: true)
+    }
+
     @Test("A correct program pays one entry for a busy heartbeat, and none when it is idle")
     func cost() throws {
         let lab = try SealLab([usual, usual, usual])
