@@ -114,7 +114,7 @@ package final class TypeShape: Sendable {
         orderedProperties = ordered.count == properties.count ? nil : Set(ordered.map(\.name))
     }
 
-    private static func contents(of type: Any.Type) -> [TypeField] {
+    static func contents(of type: Any.Type) -> [TypeField] {
         func element<Elements: Sequence>(_: Elements.Type) -> Any.Type { Elements.Element.self }
         guard TypeField.Kind(of: type) == .structure else { return TypeField.all(of: type) }
         if type == String.self || type == Character.self { return [] }

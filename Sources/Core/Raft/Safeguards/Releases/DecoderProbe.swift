@@ -73,6 +73,24 @@ final class DecoderProbe {
         return .unknown
     }
 
+    /// Runs other code of a type in a copy, and returns its words; nil if it traps or hangs.
+    func answer(_ topic: String, of type: Any.Type, _ work: () -> [String]) -> [String]? {
+        let question = "\(topic) of \(Self.question(type, inCase: nil))"
+        if outcomes[question] == nil, isCopy {
+            report(["begun", question])
+            runningQuestion = question
+            let words = work()
+            runningQuestion = nil
+            outcomes[question] = .answered(words)
+            report(["answered", question] + words)
+        } else if outcomes[question] == nil {
+            let outcome = obstacle.map { .missed($0) } ?? runCopies(until: question, of: type)
+            outcomes[question] = outcome
+        }
+        guard case .answered(let words) = outcomes[question] else { return nil }
+        return words
+    }
+
     /// Whether the type might have told its request in another copy.
     func hasMissed(_ type: Any.Type) -> Bool {
         if case .missed = outcomes[Self.question(type, inCase: nil)] { true } else { false }

@@ -15,6 +15,12 @@ struct EnumCase: Equatable {
     }
 
     private static func all<Value>(of _: Value.Type, stored: (Value) -> String) -> [EnumCase]? {
+        guard let values = values(of: Value.self) else { return nil }
+        return zip(TypeField.all(of: Value.self), values).map { EnumCase(name: $0.name, stored: stored($1)) }
+    }
+
+    /// Nil unless the type is such an enum.
+    static func values<Value>(of _: Value.Type) -> [Value]? {
         guard TypeField.Kind(of: Value.self) == .enumeration else { return nil }
         let cases = TypeField.all(of: Value.self)
         let tagSize = cases.count <= 1 ? 0 : cases.count <= 256 ? 1 : 2
@@ -23,9 +29,6 @@ struct EnumCase: Equatable {
         }
         // Unsafe: few enums are `CaseIterable`, so the values are made from their bytes. Such an enum holds nothing but the
         // position of its case.
-        return cases.enumerated().map { position, field in
-            let value = withUnsafeBytes(of: position.littleEndian) { $0.load(as: Value.self) }
-            return EnumCase(name: field.name, stored: stored(value))
-        }
+        return cases.indices.map { position in withUnsafeBytes(of: position.littleEndian) { $0.load(as: Value.self) } }
     }
 }
