@@ -95,12 +95,12 @@ struct JSONDecodingTests {
         var link: URL?
     }
 
-    @Test("Decimal, Date, Duration and URL have a readable form beside the one that 0.5.0 has printed")
+    @Test("Decimal, Duration and URL have a readable form beside their coded one")
     func styles() throws {
         let readable = #"{"amount":12.5,"due":"2027-01-01T01:11:42.050Z","grace":"1h0.5s","link":"https://a.example"}"#
         let coded = """
             {"amount":{"exponent":-1,"isCompact":true,"isNegative":false,"length":1,"mantissa":[125,0,0,0,0,0,0,0]},\
-            "due":820458702.05,"grace":[195,3384905626637434880],"link":{"relative":"https://a.example"}}
+            "due":"2027-01-01T01:11:42.050Z","grace":[195,3384905626637434880],"link":{"relative":"https://a.example"}}
             """
         let typed =
             #"{"amount":1250e-2,"due":"2026-12-31T23:41:42.05-01:30","grace":"60m500ms","link":"https://a.example"}"#
@@ -140,7 +140,7 @@ struct JSONDecodingTests {
             let date = Date(timeIntervalSinceReferenceDate: seconds)
             #expect(try CodedValue.json(date, style: .readable) == "\"\(text)\"")
         }
-        #expect(try CodedValue.json(Date.distantPast) == "-63114076800.0")
+        #expect(try CodedValue.json(Date.distantPast) == #""0001-01-01T00:00:00Z""#)
     }
 
     @Test("A whole number with a point, a decimal in a string and an offset without a colon are read")
@@ -192,18 +192,12 @@ struct JSONDecodingTests {
         #expect(cells.map(\.form) == ["Int", "\(Decimal.self)", "String"])
     }
 
-    @Test("A number for a date is accepted unless that is turned off, and noted if it looks like a Unix time")
-    func numericDates() throws {
-        let json = #"{"a":[{"due":1801387800},{"due":1801387800123}],"b":[{"due":823080600},{"due":63113904000}]}"#
-        let dates = NumericDates()
-        let invoices = try CodedValue.value([String: [Invoice]].self, fromJSON: json, dates: dates)
-        #expect(invoices["a"]?.first?.due == Date(timeIntervalSinceReferenceDate: 1_801_387_800))
-        #expect(dates.unixTimeFields == ["a.*.due"])
-
+    @Test("A number is no date")
+    func numericDates() {
         let error = #expect(throws: RaftError.self) {
-            try CodedValue.value(Invoice.self, fromJSON: #"{"due":5}"#, dates: NumericDates(areAccepted: false))
+            try CodedValue.value(Invoice.self, fromJSON: #"{"due":1801387800}"#)
         }
-        #expect(error?.message == #"due: expected a time such as "2027-01-31T09:30:00Z", found 5"#)
+        #expect(error?.message == #"due: expected a time such as "2027-01-31T09:30:00Z", found 1801387800"#)
     }
 
     @Test("A readable form that is wrong, or would be rounded, is refused")

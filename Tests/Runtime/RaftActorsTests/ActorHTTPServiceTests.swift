@@ -32,12 +32,6 @@ private enum Shop: ActorService {
     static func allows(_ call: ActorCall) -> Bool { true }
 }
 
-private enum StrictShop: ActorService {
-    static let actors: [any ReplicatedActor.Type] = [StrictShelf.self]
-    static let acceptsNumericDates = false
-    static func allows(_ call: ActorCall) -> Bool { true }
-}
-
 /// Answers each call with its name and its key, or with the words "a stream".
 private struct Echo: ActorHTTPService.Server {
     var hasEnded = false
@@ -54,18 +48,16 @@ private struct Lab {
     let connection: AcceptedConnection
 
     let health = HealthCheck()
-    let warnings = Locked<[String]>([])
 
-    init(_ service: (some ActorService).Type = Shop.self, monitor: CallMonitor? = nil, hasEnded: Bool = false) throws {
+    init(monitor: CallMonitor? = nil, hasEnded: Bool = false) throws {
         var limits = TransportLimits()
         limits.maximumCallsInFlightPerCaller = 1
         limits.maximumMessageBytes = 100
         connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"), limits: limits)
         channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
-        let logger = Logger(label: "test") { [warnings] _ in WarningLog(lines: warnings) }
         try connection.serve(
             ActorHTTPService(
-                server: Echo(hasEnded: hasEnded), table: JSONCallTable(service, groups: [], logger: logger),
+                server: Echo(hasEnded: hasEnded), table: JSONCallTable(Shop.self, groups: []),
                 connection: connection, executor: nil, monitor: monitor, health: health),
             on: channel)
     }
@@ -187,25 +179,12 @@ struct ActorHTTPServiceTests {
         #expect(try get("/readyz", at: stopping).contains("stopping"))
     }
 
-    @Test("A Unix time is logged once for each of a few fields, and a service can refuse numbers for dates")
+    @Test("A number is no date")
     func unixTimes() throws {
-        func request(_ key: String) -> String { post("shelf/a/put", #"{"dates":{"\#(key)":1801387800}}"#) }
         let lab = try Lab()
-        for _ in 1...2 { #expect(try lab.send(request("due")).hasPrefix("HTTP/1.1 200")) }
-        let warnings = lab.warnings.withLock { $0 }
-        try #require(warnings.count == 1)
-        #expect(warnings[0].hasPrefix("message shelf/put from raft://c/client/a: the field dates.due "))
-        #expect(warnings[0].contains("Unix time"))
-        for number in 1...40 { _ = try lab.send(request("\(number)")) }
-        #expect(lab.warnings.withLock { $0.count } == NumericDates.maximumFieldCount)
-
-        let strict = try Lab(StrictShop.self)
-        let refusal = try strict.send(request("due"))
+        let refusal = try lab.send(post("shelf/a/put", #"{"dates":{"due":1801387800}}"#))
         #expect(refusal.hasPrefix("HTTP/1.1 400") && refusal.contains(#""field":["dates","due"]"#))
-        #expect(try strict.send(post("shelf/a/put", #"{"dates":{"a":"2027-01-31T09:30:00Z"}}"#)).contains("200 OK"))
-        #expect(throws: RaftError.self) {
-            try StrictShop.message(named: "put", of: "shelf", json: #"{"dates":{"a":1}}"#)
-        }
+        #expect(try lab.send(post("shelf/a/put", #"{"dates":{"a":"2027-01-31T09:30:00Z"}}"#)).contains("200 OK"))
     }
 
     @Test("Oversized, slow and malformed requests are refused before their end, and their connection is closed")

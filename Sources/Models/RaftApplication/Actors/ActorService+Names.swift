@@ -15,27 +15,21 @@ extension ActorService {
         try ActorID.check(id)
     }
 
-    /// Returns the service's rule for the numbers that one JSON text has in place of dates.
-    package static func makeNumericDates() -> NumericDates { NumericDates(areAccepted: acceptsNumericDates) }
-
-    package static func message(
-        named name: String, of kind: String, json: String, dates: NumericDates = makeNumericDates()
-    ) throws(RaftError) -> any ActorMessage {
+    package static func message(named name: String, of kind: String, json: String) throws(RaftError) -> any ActorMessage
+    {
         let target = try actorType(named: kind)
         guard let type = target.messageTypes.first(where: { $0.name == name }) else {
             throw unknown("message", among: target.messageNames)
         }
-        return try CodedValue.value(type, fromJSON: json, dates: dates)
+        return try CodedValue.value(type, fromJSON: json)
     }
 
-    package static func query(
-        named name: String, of kind: String, json: String, dates: NumericDates = makeNumericDates()
-    ) throws(RaftError) -> any ActorQuery {
+    package static func query(named name: String, of kind: String, json: String) throws(RaftError) -> any ActorQuery {
         let target = try actorType(named: kind)
         guard let type = target.queryTypes.first(where: { $0.name == name }) else {
             throw unknown("query", among: target.queryNames)
         }
-        return try CodedValue.value(type, fromJSON: json, dates: dates)
+        return try CodedValue.value(type, fromJSON: json)
     }
 
     private static func unknown(_ what: String, among names: [String]) -> RaftError {

@@ -39,10 +39,6 @@ public protocol ActorService: SendableMetatype {
     /// The value of the host that takes the message counts, not that of the client's build.
     /// On each replica, a key takes at most 100 bytes plus the size of its reply.
     static var keyLifetime: Duration { get }
-    /// Whether JSON may have a number for a `Date`; true by default. Such a number means seconds since 2001.
-    ///
-    /// With false, a Unix time is refused, instead of being read as a time 31 years later.
-    static var acceptsNumericDates: Bool { get }
 
     /// Decides whether a client may make a call, before it enters the log. Runs on any thread, and must not block.
     ///
@@ -56,7 +52,6 @@ extension ActorService {
     public static var replicaCount: Int { 3 }
     public static var version: UInt32 { 0 }
     public static var keyLifetime: Duration { .seconds(24 * 3600) }
-    public static var acceptsNumericDates: Bool { true }
 
     static var keySeconds: UInt32 { max(UInt32(clamping: keyLifetime.clampedSeconds), 1) }
 

@@ -14,9 +14,10 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
     let group: ClusterClient<ActorGroup<Service>>
     var style = JSONStyle.coded
 
-    /// The same actor, whose replies and answers show `Decimal`, `URL`, `Date` and `Duration` as people write them.
+    /// The same actor, whose replies and answers show `Decimal`, `URL` and `Duration` as people write them.
     ///
     /// Otherwise they have the form in which these types code themselves. Messages and queries may always have either form.
+    /// A `Date` is always text.
     public var withReadableJSON: Self {
         var readable = self
         readable.style = .readable
@@ -40,18 +41,14 @@ public struct AnyActorReference<Service: ActorService>: Sendable {
         try await query(decodedQuery(named: name, json: json), consistency, timeout: timeout)
     }
 
-    package func decodedMessage(
-        named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
-    ) throws(RaftClientError) -> any ActorMessage {
-        do { return try Service.message(named: name, of: kind, json: json, dates: dates) } catch {
+    package func decodedMessage(named name: String, json: String) throws(RaftClientError) -> any ActorMessage {
+        do { return try Service.message(named: name, of: kind, json: json) } catch {
             throw RaftClientError(.refused, error.message).about(ActorNames.message(name, to: kind, id))
         }
     }
 
-    package func decodedQuery(
-        named name: String, json: String, dates: NumericDates = Service.makeNumericDates()
-    ) throws(RaftClientError) -> any ActorQuery {
-        do { return try Service.query(named: name, of: kind, json: json, dates: dates) } catch {
+    package func decodedQuery(named name: String, json: String) throws(RaftClientError) -> any ActorQuery {
+        do { return try Service.query(named: name, of: kind, json: json) } catch {
             throw RaftClientError(.refused, error.message).about(ActorNames.query(name, of: kind, id))
         }
     }

@@ -45,7 +45,7 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     var configuration = configuration
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
-    let httpCalls = JSONCallTable(service, groups: layout.names, logger: logger)
+    let httpCalls = JSONCallTable(service, groups: layout.names)
     let server = try await GroupServer.open(settings, configuration, on: platform, logger: logger, rules: clients) {
         name in
         if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }

@@ -56,7 +56,7 @@ final class HTTPCall: Sendable {
             throw HTTPFailure(.invalidJSON, "the body is not UTF-8")
         }
         return try run(traps, byteCount: json.utf8.count, isApplied: false) {
-            try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key, caller)
+            try request.call.encode(json.isEmpty ? "{}" : json, request.id, request.key)
         }
     }
 

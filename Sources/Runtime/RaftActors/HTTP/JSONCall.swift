@@ -6,19 +6,16 @@ final class JSONCall: Sendable {
     let name: String
     let isQuery: Bool
     let isOpenToClients: Bool
-    let encode: @Sendable (_ json: String, _ id: String, _ key: String?, _ caller: Principal) throws -> [UInt8]
+    let encode: @Sendable (_ json: String, _ id: String, _ key: String?) throws -> [UInt8]
     let decodeResult: @Sendable ([UInt8]) throws -> String
 
-    init<Service: ActorService, Message: ActorMessage>(message _: Message.Type, of _: Service.Type, logger: Logger) {
+    init<Service: ActorService, Message: ActorMessage>(message _: Message.Type, of _: Service.Type) {
         kind = Message.Target.kind
         name = Message.name
         isQuery = false
         isOpenToClients = Message.isOpenToClients
-        let warnings = UnixTimeWarnings(about: "message \(kind)/\(name)", logger: logger)
-        encode = { json, id, key, caller in
-            let dates = Service.makeNumericDates()
-            let message = try CodedValue.value(Message.self, fromJSON: json, dates: dates)
-            warnings.note(dates, from: caller)
+        encode = { json, id, key in
+            let message = try CodedValue.value(Message.self, fromJSON: json)
             let command: ActorGroup<Service>.Command =
                 if let key { try .init(message, to: id, key: key) } else { try .init(message, to: id) }
             var bytes: [UInt8] = []
@@ -32,16 +29,13 @@ final class JSONCall: Sendable {
         }
     }
 
-    init<Service: ActorService, Asked: ActorQuery>(query _: Asked.Type, of _: Service.Type, logger: Logger) {
+    init<Service: ActorService, Asked: ActorQuery>(query _: Asked.Type, of _: Service.Type) {
         kind = Asked.Target.kind
         name = Asked.name
         isQuery = true
         isOpenToClients = true
-        let warnings = UnixTimeWarnings(about: "query \(kind)/\(name)", logger: logger)
-        encode = { json, id, _, caller in
-            let dates = Service.makeNumericDates()
-            let query = try CodedValue.value(Asked.self, fromJSON: json, dates: dates)
-            warnings.note(dates, from: caller)
+        encode = { json, id, _ in
+            let query = try CodedValue.value(Asked.self, fromJSON: json)
             return try CodedValue.message(ActorQuestion<Service, Asked>(query, of: id))
         }
         decodeResult = { bytes in

@@ -8,14 +8,14 @@ final class JSONCallTable: Sendable {
     /// By kind. Messages come first.
     private let calls: [String: [JSONCall]]
 
-    init<Service: ActorService>(_ service: Service.Type, groups: [String], logger: Logger) {
+    init<Service: ActorService>(_ service: Service.Type, groups: [String]) {
         var calls: [String: [JSONCall]] = [:]
         var rows: [String] = []
         func list(_ names: [String]) -> String { "[" + names.map(JSONText.quoted).joined(separator: ",") + "]" }
         func add<Target: ReplicatedActor>(_: Target.Type) {
             var own: [JSONCall] = []
-            for type in Target.messages { own.append(JSONCall(message: type, of: service, logger: logger)) }
-            for type in Target.queries { own.append(JSONCall(query: type, of: service, logger: logger)) }
+            for type in Target.messages { own.append(JSONCall(message: type, of: service)) }
+            for type in Target.queries { own.append(JSONCall(query: type, of: service)) }
             calls[Target.kind] = own
             rows.append(
                 #"{"kind":"\#(Target.kind)","messages":\#(list(Target.messageNames)),"queries":\#(list(Target.queryNames))}"#

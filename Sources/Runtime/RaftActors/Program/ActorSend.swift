@@ -68,24 +68,14 @@ struct ActorSend<Program: ActorProgram>: AsyncParsableCommand {
 
     private func call(_ actor: AnyActorReference<Program>, with fields: String) async throws -> String {
         if try isQuery {
-            let query = try decoded { try actor.decodedQuery(named: name, json: fields, dates: $0) }
+            let query = try decoded { try actor.decodedQuery(named: name, json: fields) }
             return try await actor.query(query)
         }
-        let message = try decoded { try actor.decodedMessage(named: name, json: fields, dates: $0) }
+        let message = try decoded { try actor.decodedMessage(named: name, json: fields) }
         return try await actor.send(message, key: key)
     }
 
-    /// Warns of each number that looks like a Unix time, because the hosts get no JSON from this command.
-    private func decoded<Value>(_ decode: (NumericDates) throws -> Value) throws -> Value {
-        let dates = Program.makeNumericDates()
-        do {
-            let value = try decode(dates)
-            for field in dates.unixTimeFields.sorted() {
-                Console.error(NumericDates.warning(about: field), prefix: "\(programName): warning: ")
-            }
-            return value
-        } catch {
-            throw Failure(.usage, "\(error)")
-        }
+    private func decoded<Value>(_ decode: () throws -> Value) throws -> Value {
+        do { return try decode() } catch { throw Failure(.usage, "\(error)") }
     }
 }

@@ -2,19 +2,17 @@ extension CodedValue {
     /// Decodes JSON of either style. A field that the type does not have is an error, because it may be a mistyped optional one.
     ///
     /// - Throws: an error with a `jsonFault`.
-    package static func value<Value: Decodable>(
-        _ type: Value.Type, fromJSON json: String, dates: NumericDates = NumericDates()
-    ) throws(RaftError) -> Value {
+    package static func value<Value: Decodable>(_ type: Value.Type, fromJSON json: String) throws(RaftError) -> Value {
         do {
             return try withEnoughStack(for: .command) { depth in
                 // Numbers are converted only if the text fits in no other way. A type that tries several forms in turn
                 // must not take the string "007" for a Decimal, or 2.0 for an Int, if it has a better case for them.
-                let exact = JSONNodeDecoder.Pass(convertsNumbers: false, dates: dates)
+                let exact = JSONNodeDecoder.Pass(convertsNumbers: false)
                 do {
                     return try value(type, from: JSONNode.parse(json, maximumDepth: depth), in: exact)
                 } catch {
                     guard exact.hasRefusedConvertible else { throw error }
-                    let converting = JSONNodeDecoder.Pass(convertsNumbers: true, dates: dates)
+                    let converting = JSONNodeDecoder.Pass(convertsNumbers: true)
                     return try value(type, from: JSONNode.parse(json, maximumDepth: depth), in: converting)
                 }
             }

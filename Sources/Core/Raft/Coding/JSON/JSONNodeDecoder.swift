@@ -6,14 +6,10 @@ struct JSONNodeDecoder: Decoder {
     final class Pass {
         /// Whether `2.0` is an integer, and `"12.50"` a `Decimal`.
         let convertsNumbers: Bool
-        let dates: NumericDates
         /// Whether it has refused a value that a pass with ``convertsNumbers`` would take.
         var hasRefusedConvertible = false
 
-        init(convertsNumbers: Bool, dates: NumericDates) {
-            self.convertsNumbers = convertsNumbers
-            self.dates = dates
-        }
+        init(convertsNumbers: Bool) { self.convertsNumbers = convertsNumbers }
 
         /// Returns whether a convertible value may be taken, and notes it if not.
         func allowsConversion() -> Bool {
@@ -31,7 +27,7 @@ struct JSONNodeDecoder: Decoder {
 
     func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if type == Bool.self {
-            guard case .bool(let value) = node.content else { throw mismatch(Self.form(of: type)) }
+            guard case .bool(let value) = node.content else { throw mismatch(Self.form(of: type), of: type) }
             return exactCast(value)
         }
         if type == String.self {
@@ -50,13 +46,7 @@ struct JSONNodeDecoder: Decoder {
 
     /// Decides about the forms that not every pass takes.
     private func admits(as type: ReadableType) -> Bool {
-        switch (type, node.content) {
-        case (.decimal, .string): return pass.allowsConversion()
-        case (.date, .number(let digits)):
-            pass.dates.note(digits, at: codingPath)
-            return pass.dates.areAccepted
-        default: return true
-        }
+        if case (.decimal, .string) = (type, node.content) { pass.allowsConversion() } else { true }
     }
 
     /// Decodes a value by its own conformance.
@@ -112,7 +102,7 @@ struct JSONNodeDecoder: Decoder {
         return type is any FixedWidthInteger.Type ? "an integer" : "a value for \(type)"
     }
 
-    private func mismatch(_ expected: String) -> DecodingError {
+    private func mismatch(_ expected: String, of type: Any.Type? = nil) -> DecodingError {
         let found =
             switch node.content {
             case .null: "null"
@@ -122,8 +112,10 @@ struct JSONNodeDecoder: Decoder {
             case .list: "a list"
             case .object: "an object"
             }
-        return .typeMismatch(
-            target, .init(codingPath: codingPath, debugDescription: "expected \(expected), found \(found)"))
+        let context = DecodingError.Context(
+            codingPath: codingPath, debugDescription: "expected \(expected), found \(found)")
+        // As in `JSONDecoder`, which makes this exception.
+        return node.isNull && type != Bool.self ? .valueNotFound(target, context) : .typeMismatch(target, context)
     }
 
     private func absence(of expected: String, at key: any CodingKey) -> DecodingError.Context {
@@ -188,6 +180,11 @@ struct JSONNodeDecoder: Decoder {
             return decoder.inner(node, at: key)
         }
 
+        /// As in `JSONDecoder`, a missing key stands for null.
+        private func innerOrNull(_ key: some CodingKey) -> JSONNodeDecoder {
+            decoder.inner(find(key) ?? JSONNode(.null), at: key)
+        }
+
         func contains(_ key: Key) -> Bool { find(key) != nil }
         func decodeNil(forKey key: Key) throws -> Bool { try inner(key, "a value").node.isNull }
         func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try inner(key, "an integer").value(type) }
@@ -205,9 +202,9 @@ struct JSONNodeDecoder: Decoder {
         }
         func superDecoder() throws -> any Decoder {
             decoder.node.unknownFields?.remove(SuperKey().stringValue)
-            return try inner(SuperKey(), "a value")
+            return innerOrNull(SuperKey())
         }
-        func superDecoder(forKey key: Key) throws -> any Decoder { try inner(key, "a value") }
+        func superDecoder(forKey key: Key) throws -> any Decoder { innerOrNull(key) }
     }
 
     private struct Unkeyed: UnkeyedDecodingContainer {

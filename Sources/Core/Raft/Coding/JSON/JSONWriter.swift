@@ -1,8 +1,8 @@
 /// How values are written as JSON. Both styles are always read.
 package enum JSONStyle: Sendable {
-    /// As each type codes itself. Scripts rely on it, so it never changes.
+    /// As each type codes itself, but with a `Date` as text. Scripts rely on it.
     case coded
-    /// With `Decimal`, `URL`, `Date` and `Duration` as people write them.
+    /// With `Decimal`, `URL` and `Duration` as people write them.
     case readable
 }
 
@@ -26,9 +26,9 @@ final class JSONWriter {
     /// Returns the text that the encoder writes instead of a value; nil if the value codes itself.
     @inline(never)
     func readableText<Value: Encodable>(for value: Value) -> String? {
-        guard style == .readable else { return nil }
         let type = readableTypes[ObjectIdentifier(Value.self), default: ReadableType(Value.self)]
         readableTypes.updateValue(type, forKey: ObjectIdentifier(Value.self))
+        guard style == .readable || type == .date else { return nil }
         switch type?.readableForm(of: value) {
         case .string(let text): return text
         case .number(let digits): return text(forNumber: digits)

@@ -4,9 +4,10 @@
 /// and the one in which they code themselves.
 ///
 /// The coded form of a `Decimal` is `{"exponent": -1, "mantissa": [125, 0, …], …}`, and that of a `URL` is
-/// `{"relative": "https://example.org"}`. A `Date` is seconds since 2001, and a `Duration` the upper and lower 64 bits
-/// of its attoseconds. The commands of `raft` print these forms. So does `actor show` if both forms of a state together
-/// exceed 3 MiB.
+/// `{"relative": "https://example.org"}`. A `Duration` is the upper and lower 64 bits of its attoseconds. The commands of
+/// `raft` print these forms. So does `actor show` if both forms of a state together exceed 3 MiB.
+///
+/// A `Date` is always text. It codes itself as seconds since 2001, so a Unix time would be read as a time 31 years later.
 ///
 /// A value also keeps its coded form if the readable one would lose something, such as the base of a URL.
 enum ReadableType {
@@ -51,7 +52,7 @@ enum ReadableType {
     /// Returns the form that the type decodes, given that form or the readable one. Nil if it is neither.
     func codedForm(of node: JSONNode) -> JSONNode? {
         switch (self, node.content) {
-        case (.decimal, .object), (.url, .object), (.date, .number), (.duration, .list): node
+        case (.decimal, .object), (.url, .object), (.duration, .list): node
         case (.date, .string(let text)) where JSONNode.nonFiniteNumbers.contains(text): node
         case (.duration, .string(let text)) where text.hasPrefix("0x"): node
         case (.decimal, .number(let digits)), (.decimal, .string(let digits)): DecimalNumber(digits).map(Self.node)
