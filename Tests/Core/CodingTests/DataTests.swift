@@ -25,7 +25,12 @@ struct DataTests {
         var bytes: [UInt8] = []
         upload.encode(into: &bytes)
         #expect(bytes.count < 1020 && numbers.count > 1800)
-        for form in [bytes, numbers] { #expect(try Files.Upload(decoding: form[...]) == upload) }
+        for form in [bytes, numbers] {
+            for rules in [CodingRules.stored, .earlier] {
+                #expect(try rules.run { try Files.Upload(decoding: form[...]) } == upload)
+            }
+            #expect(try CodedValue.state(Files.Upload.self, from: form) == upload)
+        }
     }
 
     @Test("A new cluster has bytes in its first command and its snapshots, even under a hold")

@@ -52,6 +52,42 @@ struct ObjectStateTests {
         #expect(try isPointInTime(Holder(value: hidden)) { hidden.total.withLock { $0 += 1 } })
     }
 
+    private func snapshot(of value: some Codable & Sendable) throws {
+        var machine = Holder(value: value)
+        try machine.snapshot().write { _ in }
+    }
+
+    @Test("A snapshot that would split one object into two fails, and names the fields")
+    func split() throws {
+        struct Bank: Codable { var byName: [String: Account], byCard: [Account?] }
+        let account = Account()
+        let error = #expect(throws: RaftError.self) {
+            try snapshot(of: Bank(byName: ["a": account], byCard: [account]))
+        }
+        #expect(error?.code == .snapshotFailed)
+        #expect(error?.message.contains("one Account is referred to twice, in `byCard` and `byName`") == true)
+        try snapshot(of: Bank(byName: ["a": account], byCard: [Account()]))
+    }
+
+    @Test("An object may be shared if it cannot change, or if decoding joins it again")
+    func harmlessSharing() throws {
+        final class Tag: Codable, Sendable {
+            let name: String
+            init(name: String) { self.name = name }
+        }
+        struct Joined: Codable {
+            var first = Account()
+            var second: Account
+            init() { second = first }
+            init(from decoder: any Decoder) throws {
+                first = try decoder.container(keyedBy: CodingKeys.self).decode(Account.self, forKey: .first)
+                second = first
+            }
+        }
+        try snapshot(of: Array(repeating: Tag(name: "a"), count: 2))
+        try snapshot(of: Joined())
+    }
+
     @Test("A state of values is still encoded beside the commands, although it has a listener")
     func values() {
         struct Record: Codable {

@@ -24,8 +24,10 @@ func encoded(_ value: some Encodable, as kind: CBOR.Use) throws -> [UInt8] {
 }
 
 private func encode(_ value: some Encodable, as kind: CBOR.Use, into bytes: inout [UInt8]) throws {
+    let isLenient = kind == .command && CodingRules.ofThread == .earlier
     try withEnoughStack(for: kind) { depth in
-        try CBOREncoder.encode(value, into: &bytes, refusesNaN: kind == .command, maximumDepth: depth)
+        try CBOREncoder.encode(
+            value, into: &bytes, refusesNaN: kind == .command, maximumDepth: depth, isLenient: isLenient)
     }
 }
 
@@ -33,9 +35,11 @@ func read<Value: Decodable>(_ type: Value.Type, as kind: CBOR.Use, from bytes: A
     if bytes.first == unencodable {
         throw UnencodableValue(reason: String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
+    let leniency = CodingRules.ofThread.leniency(for: kind)
     do {
         return try withEnoughStack(for: kind) { depth in
-            try CBORDecoder.decode(type, from: bytes, maximumDepth: depth, isStrict: kind != .output)
+            try CBORDecoder.decode(
+                type, from: bytes, maximumDepth: depth, isStrict: kind != .output, leniency: leniency)
         }
     } catch {
         throw RaftError(.corrupt, "\(bytes.count) bytes are no \(type): \(text(of: error))")
@@ -50,15 +54,28 @@ private func verifiedBytes<State: Codable>(of state: State) throws -> [UInt8] {
         originals = LargeCollections()
         try CBOREncoder.encode(state, into: &bytes, refusesNaN: false, maximumDepth: depth, originals: originals)
     }
+    let leniency = CodingRules.ofThread.leniency(for: .state)
     let isVerified =
         !originals.isEmpty
         && (try? withEnoughStack(for: .state) { depth in
             try CBORDecoder.decode(
-                State.self, from: bytes[...], maximumDepth: depth, isStrict: true, originals: originals)
+                State.self, from: bytes[...], maximumDepth: depth, isStrict: true, leniency: leniency,
+                originals: originals)
         }) != nil
     // In any doubt, the verdict is that of a real restore.
     if !isVerified { _ = try read(State.self, as: .state, from: bytes[...]) }
     return bytes
+}
+
+/// Encodes a state, and finds the objects to which it refers more than once.
+private func encodedWithObjects(_ state: some Encodable) throws -> (bytes: [UInt8], shared: [SharedObjects.Repetition])
+{
+    try withEnoughStack(for: .state) { depth in
+        var bytes: [UInt8] = []
+        let objects = SharedObjects()
+        try CBOREncoder.encode(state, into: &bytes, refusesNaN: false, maximumDepth: depth, objects: objects)
+        return (bytes, objects.repetitions)
+    }
 }
 
 /// What an error of a coder says, with the place in the value.
@@ -82,7 +99,7 @@ func text(of error: any Error) -> String {
 /// ```
 ///
 /// What was written stays in the log, so an older command must stay decodable: add optional properties, and neither rename
-/// nor remove any. One that cannot be encoded, because it holds `Double.nan` or has more than 200
+/// nor remove any. One that cannot be encoded, because it holds a NaN or has more than 200
 /// levels perhaps, is refused with
 /// `RaftError.Code.corrupt` before it is proposed: nothing happened.
 ///
@@ -129,10 +146,10 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 ///
 /// A state that is or holds an object is encoded between two commands, which wait for it.
 ///
-/// Each snapshot is decoded once before it is stored. If that fails, or the state has more than 20,000 levels, there is no
-/// snapshot: the log is kept, and the node logs why.
+/// Each snapshot is decoded once before it is stored. If that fails, would split a mutable object into two, or the state has
+/// more than 20,000 levels, there is no snapshot: the log is kept, and the node logs why.
 ///
-/// A property that is not coded keeps the value that it had at the start; see ``localProperties()``.
+/// A property that is not coded keeps the value that it had at the start; see ``Local`` and ``localProperties()``.
 extension StateMachine where Self: Codable & Sendable {
     public static var makesSnapshots: Bool { true }
     public mutating func snapshot() throws -> StateSnapshot {
@@ -141,10 +158,12 @@ extension StateMachine where Self: Codable & Sendable {
             encode = { [self] in try verifiedBytes(of: self) }
         } else {
             // Later commands would change the objects while another thread reads them.
-            let result = Result { try encoded(self, as: .state) }
+            let result = Result { try encodedWithObjects(self) }
             encode = {
-                _ = try read(Self.self, as: .state, from: result.get()[...])
-                return try result.get()
+                let (bytes, shared) = try result.get()
+                let restored = try read(Self.self, as: .state, from: bytes[...])
+                if !shared.isEmpty { try SharedObjects.check(shared, restored: encodedWithObjects(restored).shared) }
+                return bytes
             }
         }
         return StateSnapshot { sink in

@@ -110,7 +110,9 @@ enum CoderComparison {
     ) -> Outcomes {
         Outcomes(
             library: record(seed: seed) {
-                text(of: try CBORDecoder.decode(type, from: bytes, maximumDepth: maximumDepth, isStrict: isStrict))
+                text(
+                    of: try CBORDecoder.decode(
+                        type, from: bytes, maximumDepth: maximumDepth, isStrict: isStrict, leniency: .always))
             },
             reference: record(seed: seed) {
                 let item = try Item.reading(bytes, maximumDepth: maximumDepth)

@@ -5,7 +5,7 @@
 ///
 /// Invariant: every release writes the same bytes for a value, and accepts and refuses the same bytes. Otherwise replicas
 /// diverge during an upgrade. The tests compare the coders with a reference. What only later releases accept needs a cluster
-/// version. `Data` is written as bytes; stored data can also have it as a list of numbers.
+/// version: see ``CodingRules``. Other encoders' forms are read through a ``CBORRewriter``.
 enum CBOR {
     /// What a value is used for.
     enum Use {
@@ -21,6 +21,8 @@ enum CBOR {
     /// Why bytes are no value.
     struct Malformed: Error, CustomStringConvertible {
         let description: String
+        /// Whether they may be a value in a form that a ``CBORRewriter`` knows.
+        var mayBeOtherForm = false
     }
 
     /// The limit for commands. On Linux, any thread has the stack for it.
@@ -36,6 +38,7 @@ enum CBOR {
         static let text: UInt8 = 3 << 5
         static let list: UInt8 = 4 << 5
         static let map: UInt8 = 5 << 5
+        static let tag: UInt8 = 6 << 5
     }
 
     /// Heads that say the whole value, or what kind of number follows.

@@ -2,6 +2,11 @@
 final class CBORDecoder: Decoder {
     typealias Token = CBORIndex.Token
 
+    /// When bytes are read as before ``ClusterVersion/exactCoding``.
+    enum Leniency {
+        case never, afterFailure, always
+    }
+
     /// What all decoders of a value share.
     private final class Whole {
         @exclusivity(unchecked) var index = CBORIndex()
@@ -9,6 +14,9 @@ final class CBORDecoder: Decoder {
         /// Whether keys that the type does not have are an error. A member with an older program would otherwise apply a command
         /// without its new field, and its state would silently differ from that of the others.
         var isStrict = false
+        @exclusivity(unchecked) var isLenient = false
+        /// Whether a lenient decoder would have given another answer.
+        @exclusivity(unchecked) var hasMetDifference = false
         /// The decoders that have met unknown keys. A later step of reading may still ask for them.
         var suspects: [CBORDecoder] = []
         /// Set while a snapshot is verified.
@@ -16,6 +24,12 @@ final class CBORDecoder: Decoder {
         var refusal: DecodingError? { suspects.first { $0.state.unknownKeys?.isEmpty == false }?.unknownKeyError }
 
         init(isPooled: Bool) { pool = CoderPool(isOpen: isPooled) }
+
+        /// Call it only where the answer makes a difference.
+        func choosesLenientAnswer() -> Bool {
+            hasMetDifference = true
+            return isLenient
+        }
 
         @inline(__always)
         func decoder(_ token: Token, place: Int, in outer: CBORDecoder?, at step: CodingStep) -> CBORDecoder {
@@ -38,6 +52,8 @@ final class CBORDecoder: Decoder {
         var place = 0
         var outer: CBORDecoder?
         var step = CodingStep.unnamed
+        /// The type whose `init(from:)` got this decoder; nil for that of a nested container.
+        var reader: Any.Type?
         /// The place of the key that was found last.
         var lastFound = 0
         /// The keys of a map that no type has known so far. Nil as long as none has looked at them.
@@ -73,15 +89,23 @@ final class CBORDecoder: Decoder {
     ///   - originals: The collections from which the bytes were encoded, if the value is decoded only to verify them.
     static func decode<Value: Decodable>(
         _ type: Value.Type, from bytes: ArraySlice<UInt8>, maximumDepth: Int, isStrict: Bool,
-        originals: LargeCollections? = nil
+        leniency: Leniency = .never, originals: LargeCollections? = nil
     ) throws -> Value {
         let spare = TypeForm(of: type).isPlainData ? spares.take() ?? Spare() : nil
         defer { extendLifetime(spare) }
         let whole = spare?.whole ?? Whole(isPooled: false)
-        try whole.index.load(bytes, maximumDepth: maximumDepth)
+        try whole.index.load(bytes, maximumDepth: maximumDepth, readsAllForms: leniency != .always)
         whole.isStrict = isStrict
+        whole.isLenient = leniency == .always
+        whole.hasMetDifference = false
         if let originals { whole.originals = originals }
-        let value = try decode(type, in: whole)
+        let value: Value
+        do { value = try decode(type, in: whole) } catch {
+            guard leniency == .afterFailure, whole.hasMetDifference else { throw error }
+            return try decode(
+                type, from: bytes, maximumDepth: maximumDepth, isStrict: isStrict, leniency: .always,
+                originals: originals)
+        }
         // After an error the decoders are not used again, because the error may hold one.
         if let spare, whole.index.tokens.capacity <= maximumSpareTokens {
             whole.pool.usedCount = 0
@@ -206,6 +230,7 @@ final class CBORDecoder: Decoder {
 
     @inline(__always)
     private func own<Value: Decodable>(_: Value.Type) throws -> Value {
+        state.reader = Value.self
         let value = try Value(from: self)
         // A type without properties never looks at the keys.
         if case .map(1..., _, _) = token, whole.isStrict, state.unknownKeys == nil { note(unknownKeys: Set(allKeys)) }
@@ -215,10 +240,11 @@ final class CBORDecoder: Decoder {
     /// Not inlined, because the caller would then look up the optional type for every value.
     @inline(never)
     private func data<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        try FoundationData.make(type, from: { try bytes(type) }) ?? own(type)
+        if case .list = token, !whole.choosesLenientAnswer() { throw mismatch(type) }
+        return try FoundationData.make(type, from: { try bytes(type) }) ?? own(type)
     }
 
-    /// Reads bytes in either form.
+    /// Reads bytes in either form, because `[UInt8].encode(to:)` writes a list.
     private func bytes(_ type: Any.Type) throws -> [UInt8] {
         if case .bytes(let range) = token { return Array(whole.index.bytes[range]) }
         guard let bytes: [UInt8] = scalars(token, place: place) else { throw mismatch(type) }
@@ -249,7 +275,11 @@ final class CBORDecoder: Decoder {
             case .list: "a list"
             case .map: "keys and values"
             }
-        return .typeMismatch(type, .init(codingPath: codingPath, debugDescription: "\(type) expected, found \(found)"))
+        let context = DecodingError.Context(
+            codingPath: codingPath, debugDescription: "\(type) expected, found \(found)")
+        // As in `JSONDecoder`, which makes this exception.
+        if case .null = token, type != Bool.self, !whole.choosesLenientAnswer() { return .valueNotFound(type, context) }
+        return .typeMismatch(type, context)
     }
 
     // MARK: Keys
@@ -347,10 +377,21 @@ final class CBORDecoder: Decoder {
 
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         switch token {
-        // A type may pass its decoder to `Data.init(from:)` or `Array.init(from:)`, so bytes are a list too.
-        case .list, .bytes: Unkeyed(decoder: self, place: place + 1)
+        case .list: Unkeyed(decoder: self, place: place + 1)
+        case .bytes where whole.choosesLenientAnswer() || readerHasByteArray: Unkeyed(decoder: self, place: place + 1)
         default: throw mismatch([Any].self)
         }
+    }
+
+    /// A `[UInt8]` is written as bytes, and its owner may read it element by element.
+    private var readerHasByteArray: Bool {
+        func isByteArray(_ type: Any.Type) -> Bool {
+            if let content = (type as? any StandardContainer.Type)?.contentType, isByteArray(content) { return true }
+            if TypeField.Kind(of: type) == .tuple { return TypeField.all(of: type).contains { isByteArray($0.type) } }
+            return type == [UInt8].self
+        }
+        let owner = sequence(first: self) { $0.state.outer }.first { $0.state.reader != nil }
+        return owner?.state.reader.map { TypeField.all(of: $0).contains { isByteArray($0.type) } } ?? false
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { Single(decoder: self) }
@@ -371,6 +412,14 @@ final class CBORDecoder: Decoder {
             return decoder.inner(decoder.whole.index.tokens[place], place: place, at: .key(key))
         }
 
+        /// As in `JSONDecoder`, a missing key stands for null.
+        private func innerOrNull(_ key: some CodingKey) throws -> CBORDecoder {
+            guard decoder.find(key.stringValue) == nil, !decoder.whole.choosesLenientAnswer() else {
+                return try inner(key)
+            }
+            return decoder.inner(.null, place: 0, at: .key(key))
+        }
+
         func contains(_ key: Key) -> Bool { decoder.find(key.stringValue) != nil }
         func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 { try inner(key).scalar(type) }
         func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 { try inner(key).scalar(type) }
@@ -389,8 +438,8 @@ final class CBORDecoder: Decoder {
         func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
             try inner(key).unkeyedContainer()
         }
-        func superDecoder() throws -> any Decoder { try inner(SuperKey()) }
-        func superDecoder(forKey key: Key) throws -> any Decoder { try inner(key) }
+        func superDecoder() throws -> any Decoder { try innerOrNull(SuperKey()) }
+        func superDecoder(forKey key: Key) throws -> any Decoder { try innerOrNull(key) }
     }
 
     private func missing(_ key: any CodingKey) -> DecodingError {

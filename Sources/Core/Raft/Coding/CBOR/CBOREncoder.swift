@@ -8,11 +8,15 @@ final class CBOREncoder: Encoder {
         fileprivate var pool: CoderPool<CBOREncoder>
         /// Set while a snapshot is made.
         fileprivate var originals: LargeCollections?
+        /// Set while a snapshot of objects is made.
+        fileprivate var objects: SharedObjects?
         /// Set while a reply is hashed.
         fileprivate(set) var pairs: ReplyPairs?
         let maximumDepth: Int
         /// NaN is not equal to itself, so a machine that compares it would never find it again.
         let refusesNaN: Bool
+        /// Whether a `Decimal` is exempt from that, as before ``ClusterVersion/exactCoding``.
+        @exclusivity(unchecked) fileprivate var isLenient = false
         /// Set if the bytes only serve to write JSON.
         let json: JSONWriter?
 
@@ -94,14 +98,16 @@ final class CBOREncoder: Encoder {
     ///
     /// - Parameters:
     ///   - originals: gets the large collections in the value.
+    ///   - objects: gets the objects in the value.
     ///   - pairs: gets the pairs of the dictionaries that become lists.
     /// - Throws: ``CBOR/TooDeep`` for a value that the decoder would refuse with the same maximum depth.
     static func encode<Value: Encodable>(
         _ value: Value, into bytes: inout [UInt8], refusesNaN: Bool, maximumDepth: Int, for json: JSONWriter? = nil,
-        originals: LargeCollections? = nil, pairs: ReplyPairs? = nil
+        originals: LargeCollections? = nil, objects: SharedObjects? = nil, pairs: ReplyPairs? = nil,
+        isLenient: Bool = false
     ) throws {
         let isPooled = TypeForm(of: Value.self).isPlainData
-        let isUsual = json == nil && originals == nil && pairs == nil
+        let isUsual = json == nil && originals == nil && objects == nil && pairs == nil
         let place = isUsual ? Spare.place(refusesNaN: refusesNaN, isPooled: isPooled) : nil
         let spare: Spare
         if let used = place?.take(), used.whole.maximumDepth == maximumDepth {
@@ -109,8 +115,10 @@ final class CBOREncoder: Encoder {
         } else {
             spare = Spare(Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json, isPooled: isPooled))
             spare.whole.originals = originals
+            spare.whole.objects = objects
             spare.whole.pairs = pairs
         }
+        spare.whole.isLenient = isLenient
         defer { extendLifetime(spare) }
         try spare.whole.write(value, into: &bytes)
         // Any other value may have kept its encoder, and would write into the draft of a later value.
@@ -195,12 +203,21 @@ final class CBOREncoder: Encoder {
     private func put(_ value: some CBORScalar) { replace(with: whole.draft.scalar(value)) }
 
     private func put(number: some CBORScalar & FloatingPoint) throws {
-        if number.isNaN, whole.refusesNaN {
-            throw EncodingError.invalidValue(
-                number,
-                .init(codingPath: codingPath, debugDescription: "it is not a number (NaN), which equals nothing"))
-        }
+        if number.isNaN, whole.refusesNaN { throw refusal(ofNaN: number) }
         put(number)
+    }
+
+    private func refusal(ofNaN number: Any) -> EncodingError {
+        .invalidValue(
+            number, .init(codingPath: codingPath, debugDescription: "it is not a number (NaN), which equals nothing"))
+    }
+
+    /// The key of the innermost property around the value.
+    private var fieldName: String {
+        for encoder in sequence(first: self, next: { $0.state.outer }) {
+            if case .key(let key) = encoder.state.step { return key.stringValue }
+        }
+        return "self"
     }
 
     // MARK: Containers
@@ -316,6 +333,7 @@ final class CBOREncoder: Encoder {
         let usedCount = whole.pool.usedCount
         let encoder = whole.encoder(in: outer, at: step, depth: depth)
         let form = TypeForm(of: Value.self)
+        if !form.isPlainData { whole.objects?.note(value, in: encoder.fieldName) }
         let content = try encoder.content(of: value, as: form.coding)
         if content.memberCount >= LargeCollections.minimumCount { whole.originals?.add(value, at: encoder.codingPath) }
         if form.isPlainData { whole.pool.usedCount = usedCount }
@@ -333,6 +351,13 @@ final class CBOREncoder: Encoder {
     /// Not inlined, because the caller would then look up the types of its casts for every value.
     @inline(never)
     private func specialContent<Value: Encodable>(of value: Value, as coding: TypeForm.Coding) throws -> Content? {
+        // `Decimal` has `isNaN` in no protocol, and its NaN equals itself.
+        func isNaN<Number: AdditiveArithmetic>(_ number: Number) -> Bool { number - number != .zero }
+        if coding == .decimal {
+            guard whole.refusesNaN, !whole.isLenient, let number = value as? any AdditiveArithmetic else { return nil }
+            if isNaN(number) { throw refusal(ofNaN: value) }
+            return nil
+        }
         if coding == .data, let bytes = FoundationData.bytes(of: value) { return whole.draft.bytes(bytes) }
         if Value.self == AnyHashable.self,
             let plain: any Encodable = value as? Int ?? value as? String ?? value as? Double ?? value as? Float

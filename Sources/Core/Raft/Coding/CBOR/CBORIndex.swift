@@ -33,11 +33,18 @@ struct CBORIndex: ~Copyable {
     /// An index of nothing, to be loaded.
     init() {}
 
-    /// - Throws: as ``load(_:maximumDepth:)``.
+    /// - Throws: as ``load(_:maximumDepth:readsAllForms:)``.
     init(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws { try load(bytes, maximumDepth: maximumDepth) }
 
     /// - Throws: ``CBOR/Malformed`` unless the bytes are exactly one value, and ``CBOR/TooDeep``.
-    mutating func load(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws {
+    mutating func load(_ bytes: ArraySlice<UInt8>, maximumDepth: Int, readsAllForms: Bool = true) throws {
+        do { try scanAll(bytes, maximumDepth: maximumDepth) } catch {
+            guard readsAllForms, (error as? CBOR.Malformed)?.mayBeOtherForm == true else { throw error }
+            try scanAll(CBORRewriter.rewrite(bytes, maximumDepth: maximumDepth), maximumDepth: maximumDepth)
+        }
+    }
+
+    private mutating func scanAll(_ bytes: ArraySlice<UInt8>, maximumDepth: Int) throws {
         self.bytes = bytes
         offset = bytes.startIndex
         end = bytes.endIndex
@@ -168,7 +175,9 @@ struct CBORIndex: ~Copyable {
         for _ in 0..<count {
             let keyPlace = tokens.count
             let key = try scan(all, depth: depth + 1, followedBy: laterCount)
-            guard case .text = tokens[keyPlace] else { throw CBOR.Malformed(description: "a key that is no text") }
+            guard case .text = tokens[keyPlace] else {
+                throw CBOR.Malformed(description: "a key that is no text", mayBeOtherForm: true)
+            }
             if let key, previous.map({ all[$0].compare(to: all[key]) < 0 }) ?? true {
                 previous = key
             } else {
@@ -190,7 +199,7 @@ struct CBORIndex: ~Copyable {
         switch first {
         case CBOR.Simple.float: return .float(Float(bitPattern: UInt32(bits)))
         case CBOR.Simple.double: return .double(Double(bitPattern: bits))
-        default: throw CBOR.Malformed(description: "byte \(first) begins no value")
+        default: throw CBOR.Malformed(description: "byte \(first) begins no value", mayBeOtherForm: true)
         }
     }
 
@@ -199,7 +208,9 @@ struct CBORIndex: ~Copyable {
     private mutating func argument(of first: UInt8) throws -> UInt64 {
         let mark = first & 31
         if mark < 24 { return UInt64(mark) }
-        guard mark < 28 else { throw CBOR.Malformed(description: "byte \(first) begins no value") }
+        guard mark < 28 else {
+            throw CBOR.Malformed(description: "byte \(first) begins no value", mayBeOtherForm: true)
+        }
         var value: UInt64 = 0
         for place in try take(1 << UInt64(mark - 24)) { value = value << 8 | UInt64(bytes[place]) }
         return value

@@ -10,6 +10,8 @@ struct TypeForm {
         /// A set or dictionary, which is sorted when it is encoded. Or `AnyHashable`, if a program has made it encodable: a
         /// number, text, set or dictionary in it is encoded as such.
         case cast
+        /// By its own conformance, unless it is NaN: Foundation's `Decimal`.
+        case decimal
     }
 
     private final class Slot: Sendable {
@@ -32,10 +34,15 @@ struct TypeForm {
             coding = known
             isPlainData = word & 4 != 0
         } else {
-            let isCast = type is any HashOrdered.Type || type == AnyHashable.self
-            coding = isCast ? .cast : FoundationData.isData(type) ? .data : .own
+            coding = Self.coding(of: type)
             isPlainData = TypeShape.isPlainData(type)
             Self.slots[place].word.store(address | coding.rawValue | (isPlainData ? 4 : 0), ordering: .relaxed)
         }
+    }
+
+    private static func coding(of type: Any.Type) -> Coding {
+        if type is any HashOrdered.Type || type == AnyHashable.self { return .cast }
+        if type is any SignedNumeric.Type, ReadableType(type) == .decimal { return .decimal }
+        return FoundationData.isData(type) ? .data : .own
     }
 }

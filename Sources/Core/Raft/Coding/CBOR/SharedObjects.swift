@@ -1,0 +1,46 @@
+/// Finds the mutable objects to which a value refers more than once, while it is encoded. Decoding makes an object for each
+/// reference, and a change of one then no longer shows in the others.
+final class SharedObjects {
+    /// An object that was met again.
+    struct Repetition: Equatable {
+        let type: String
+        let fields: Set<String>
+    }
+
+    /// The objects are retained, because another one could get the address of one that an `encode(to:)` has made.
+    private var firstFields: [ObjectIdentifier: (object: AnyObject, field: String)] = [:]
+    private var mutableTypes: [ObjectIdentifier: Bool] = [:]
+    private(set) var repetitions: [Repetition] = []
+
+    /// - Parameter field: the name of the innermost property that holds the value.
+    func note<Value>(_ value: Value, in field: @autoclosure () -> String) {
+        guard Value.self is AnyClass else { return }
+        let object = value as AnyObject
+        guard isMutable(type(of: object)) else { return }
+        guard let first = firstFields[ObjectIdentifier(object)] else {
+            firstFields[ObjectIdentifier(object)] = (object, field())
+            return
+        }
+        repetitions.append(Repetition(type: "\(Value.self)", fields: [first.field, field()]))
+    }
+
+    /// A constant that cannot be encoded may be a lock around a variable. The encoder meets the objects in the others.
+    private func isMutable(_ type: Any.Type) -> Bool {
+        if let known = mutableTypes[ObjectIdentifier(type)] { return known }
+        let isMutable = TypeField.all(of: type).contains { $0.isVariable || !($0.type is any Encodable.Type) }
+        mutableTypes[ObjectIdentifier(type)] = isMutable
+        return isMutable
+    }
+
+    /// Throws unless the restored value shares as much as the original, because its `init(from:)` joins the objects again.
+    static func check(_ original: [Repetition], restored: [Repetition]) throws(RaftError) {
+        guard restored.count < original.count,
+            let lost = original.first(where: { !restored.prefix(64).contains($0) }) ?? original.first
+        else { return }
+        let fields = lost.fields.sorted().map { "`\($0)`" }.joined(separator: " and ")
+        throw RaftError(
+            .snapshotFailed,
+            "one \(lost.type) is referred to twice, in \(fields), and would be restored as two objects; keep it in one place, and refer to it by a key elsewhere"
+        )
+    }
+}
