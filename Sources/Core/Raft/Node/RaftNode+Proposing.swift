@@ -148,6 +148,9 @@ extension RaftNode {
         command.encode(into: &payload)
         try check(payloadBytes: payload.count)
         guard !command.isCertainlyDecodable else { return payload }
+        let rules = gate.codingRules
+        let outerRules = rules.enter()
+        defer { rules.leave(to: outerRules) }
         do { _ = try Machine.Command(decoding: payload[front...]) } catch {
             throw RaftError(undecodable: Machine.Command.self, error, byteCount: payload.count)
         }

@@ -38,6 +38,8 @@ package final class ServingGate: Sendable {
     private let removalObservers = Locked<[@Sendable () -> Void]>([])
     private let isWrong = Atomic(false)
     private let isFounding = Atomic(false)
+    /// The highest version that is known; 0 in a new cluster, which begins with the newest one.
+    private let clusterVersion = Atomic<UInt16>(0)
     private let explanation = Locked<String?>(nil)
     private let verdicts = LockedFunction<Bool>()
 
@@ -119,6 +121,13 @@ package final class ServingGate: Sendable {
 
     /// Says why the state does not catch up; nil if it does.
     func explain(_ text: String?) { explanation.withLock { $0 = text } }
+
+    /// The rules by which a new command is checked, so that every member can apply it.
+    package var codingRules: CodingRules {
+        (1..<ClusterVersion.exactCoding.rawValue).contains(clusterVersion.load(ordering: .relaxed)) ? .earlier : .usual
+    }
+
+    func noteVersion(_ version: ClusterVersion) { clusterVersion.max(version.rawValue, ordering: .relaxed) }
 
     func noteApplied(_ index: LogIndex) { applied.store(index.rawValue, ordering: .releasing) }
 

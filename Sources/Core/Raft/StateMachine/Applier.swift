@@ -45,6 +45,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         didSet {
             applicationVersion = members?.policy.applicationVersion ?? 0
             clusterVersion = members?.policy.version ?? .first
+            // The first entry of a new cluster does not name its version yet.
+            if let configuration, configuration.id.index > 1 { gate.noteVersion(clusterVersion) }
             traps?.noteVersion(applicationVersion)
             guard settings.environment.share != nil, Machine.execution == .worker, let members else { return }
             traps?.takeTurn(as: settings.id, among: members)
@@ -117,7 +119,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let sessions = AppliedSessions<Machine>(settings, published: publishedSessions, failedCommand: failedCommand)
         seals = SealChecker(settings, hasCodec: sessions.hasCodec)
         self.sessions = sessions
-        forwardedWrites = ForwardedWrites<Machine>(settings, traps: traps)
+        forwardedWrites = ForwardedWrites<Machine>(settings, traps: traps, gate: gate)
         trapped = TrappedEntries(skipped: settings.skippedEntries, passed: passedEntries)
         digester = StateDigester(for: Machine.self, settings, builder: builder)
         replayChecker = ReplayChecker(settings)
@@ -281,6 +283,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             lastApplied = applied?.index ?? 0
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
+            if start.logEnd.index > 1 {
+                gate.noteVersion(start.configurations.last?.configuration.policy.version ?? .first)
+            }
             clusterGenerationID = start.clusterGenerationID
             seals.begin(start, in: self)
             try trapped.begin(isStart: true, in: self)
@@ -322,7 +327,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         // A state with objects is encoded at once.
         let state =
             isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
-        let view = StateSnapshot { [traps] sink in try traps.runOnState(.savingState) { try state.write(to: sink) } }
+        // It is verified by the rules by which it will be restored.
+        let rules = CodingRules(storedAt: configuration.policy.version)
+        let view = StateSnapshot { [traps] sink in
+            try traps.runOnState(.savingState) { try rules.run { try state.write(to: sink) } }
+        }
         var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
         if clusterVersion >= .seals, !settings.environment.isRecovery {
             front.seals = seals.encoded(through: lastApplied, hasMessages: takeSentMessages != nil)
@@ -397,7 +406,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
         let front = try contents.takeFront()
         let table = front.sessions
-        try traps.runOnState(.restoringState) { try machine.restore(&contents, through: last, sessions: table.records) }
+        try CodingRules(storedAt: contents.clusterVersion).run {
+            try traps.runOnState(.restoringState) {
+                try machine.restore(&contents, through: last, sessions: table.records)
+            }
+        }
         localProperties.restore(&machine)
         sessions.restore(table, through: last.index, isStart: isStart)
         try seals.restore(front.seals, through: last.index, in: self)

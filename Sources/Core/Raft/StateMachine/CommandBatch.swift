@@ -12,7 +12,9 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// The cluster's ``Configuration/applicationVersion`` before the run.
     package let applicationVersion: UInt32
     /// The version of the cluster before the run.
-    package let clusterVersion: ClusterVersion
+    package var clusterVersion: ClusterVersion { knownVersion ?? .first }
+    /// Nil for a run that is not applied by a node.
+    let knownVersion: ClusterVersion?
 
     /// Creates a run in which session commands are skipped. Only a node can apply those, because only it knows which
     /// ones were applied before.
@@ -23,9 +25,9 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// - Parameter failure: Records the command at which the run threw an error.
     init(
         _ entries: [EntryBatch], applying: [LogIndex], failure: FailedCommand? = nil, version: UInt32 = 0,
-        clusterVersion: ClusterVersion = .first
+        clusterVersion: ClusterVersion? = nil
     ) {
-        self.clusterVersion = clusterVersion
+        knownVersion = clusterVersion
         applicationVersion = version
         self.failure = failure
         precondition(!entries.isEmpty, "a run of committed entries has at least one")
@@ -53,7 +55,7 @@ public struct CommandBatch<Command: ReplicatedCommand>: Sendable {
     /// The same run, for another type that decodes the same bytes.
     package func decoded<Other>(as: Other.Type) -> CommandBatch<Other> {
         CommandBatch<Other>(
-            entries, applying: applying, failure: failure, version: applicationVersion, clusterVersion: clusterVersion)
+            entries, applying: applying, failure: failure, version: applicationVersion, clusterVersion: knownVersion)
     }
 
     /// Calls `body` with the bytes of each command, in order.

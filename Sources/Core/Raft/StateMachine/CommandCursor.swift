@@ -20,6 +20,9 @@ package struct CommandCursor: ~Copyable {
     private var nextApplying = 0
     private var current = LogID.zero
     private var isDecoded = false
+    private let outerRules: CodingRules
+    /// The entry within the run after which the ``CodingRules`` change.
+    private let raise: LogIndex?
 
     /// Call ``end()`` after the last command has been applied, and after an error.
     @usableFromInline
@@ -28,6 +31,9 @@ package struct CommandCursor: ~Copyable {
         applying = batch.applying
         failure = batch.failure
         isMarked = batch.failure?.beginRun() ?? false
+        let rules = batch.knownVersion.map(CodingRules.init(storedAt:)) ?? .stored
+        outerRules = rules.enter()
+        raise = rules == .earlier ? batch.versionChanges.first { $0.cluster >= .exactCoding }?.index : nil
     }
 
     @usableFromInline
@@ -43,6 +49,7 @@ package struct CommandCursor: ~Copyable {
             guard let command else { continue }
             current = command.id
             isDecoded = false
+            if let raise, current.index > raise { CodingRules.ofThread = .stored }
             if isMarked { failure?.mark(current) }
             return Item(id: current, bytes: entries[batchNumber].storage[command.payload])
         }
@@ -58,5 +65,8 @@ package struct CommandCursor: ~Copyable {
     package func noteError() { failure?.note(current, isDecoded: isDecoded) }
 
     @usableFromInline
-    package func end() { if isMarked { failure?.endRun() } }
+    package func end() {
+        CodingRules.ofThread = outerRules
+        if isMarked { failure?.endRun() }
+    }
 }

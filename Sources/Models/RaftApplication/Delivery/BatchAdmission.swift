@@ -141,7 +141,9 @@ struct BatchAdmission<Machine: ReplicatedApplication>: Sendable {
         }
         var check = Check(requiredVersion: message.requiredVersion)
         do {
-            check.requiredVersion = try actors.requiredVersion(message)
+            // Its sender may have written it before the cluster's version rose.
+            let rules: CodingRules = conditions.node.gate.codingRules == .earlier ? .earlier : .stored
+            check.requiredVersion = try rules.run { try actors.requiredVersion(message) }
         } catch {
             check.refusal = CodedValue.reason(error)
         }

@@ -31,6 +31,10 @@ package protocol ServingEngine<Served>: NodeEngine {
     static func unfinishedEffects(of machine: Replicated) -> [(effect: Any, id: EffectID)]
 }
 
+extension ServingEngine {
+    var codingRules: CodingRules { raft.gate.codingRules }
+}
+
 extension StateMachine {
     /// Both engines conform, and a program cannot choose a third.
     package static var servingEngine: any ServingEngine<Self>.Type { engineType as! any ServingEngine<Self>.Type }

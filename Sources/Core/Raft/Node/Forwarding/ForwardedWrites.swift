@@ -19,10 +19,12 @@ protocol ForwardedWritesProtocol: Sendable {
 final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
     private let codec = OutputCodec<Machine.Output>.found
     private let traps: ReplicaTraps?
+    private let gate: ServingGate
     private let check: ForwardCheck<Machine.Command>?
     private let sessionLimits: SessionLimits
 
-    init(_ settings: Configuration, traps: ReplicaTraps?) {
+    init(_ settings: Configuration, traps: ReplicaTraps?, gate: ServingGate) {
+        self.gate = gate
         self.traps = traps
         check = settings.environment.forwardCheck as? ForwardCheck<Machine.Command>
         sessionLimits = SessionLimits(settings)
@@ -39,7 +41,7 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
                 bytes = payload.dropFirst(SessionRequest.headerSize)
             }
             if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
-            let command = try Machine.Command(decoding: bytes)
+            let command = try gate.codingRules.run { try Machine.Command(decoding: bytes) }
             if let reason = try check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
         } catch {
             throw Self.refusal(error, byteCount: payload.count)
