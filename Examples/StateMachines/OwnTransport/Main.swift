@@ -6,7 +6,7 @@ struct Counter: StateMachine, Codable {
 
     var total = 0
     /// A bug on one node, which the leader's seal exposes.
-    var dropsNegatives = false
+    @Local var dropsNegatives = false
 
     mutating func apply(_ add: Add, at id: LogID) -> Int {
         total += dropsNegatives ? max(add.amount, 0) : add.amount

@@ -21,7 +21,7 @@ private struct Till: ReplicatedApplication, Codable {
     var total = 0
     var caller: String?
     /// Stands for a change of the program.
-    var factor = 1
+    @Local var factor = 1
 
     mutating func apply(_ command: Command, in context: inout Context) -> Int {
         caller = context.caller

@@ -10,7 +10,7 @@ private struct Tickets: ReplicatedApplication, Codable {
     struct Buy: ReplicatedCommand, Codable { var goesWrong = false }
     private enum CodingKeys: CodingKey { case sold }
     var sold: Set<UUID> = []
-    var isFaulty = false
+    @Local var isFaulty = false
 
     mutating func apply(_ buy: Buy, in context: inout Context) -> UUID? {
         if buy.goesWrong, isFaulty { context.setTimer(1, after: .seconds(86_400)) }
@@ -25,7 +25,7 @@ private struct Payments: ReplicatedApplication, Codable {
     typealias Effect = Int
     private enum CodingKeys: CodingKey { case count }
     var count = 0
-    var member: UInt64 = 0
+    @Local var member: UInt64 = 0
 
     static func limits(of effect: Int) -> EffectLimits { EffectLimits(maximumAttempts: 1) }
 

@@ -38,7 +38,7 @@ private struct Picky: StateMachine, Codable {
 
 private struct Heard: StateMachine, Codable {
     var total = 0
-    var factor = 1
+    @Local var factor = 1
     var listener: (@Sendable (Int) -> Void)?
     enum CodingKeys: CodingKey { case total }
     mutating func apply(_ command: Counter.Add, at id: LogID) -> Int {

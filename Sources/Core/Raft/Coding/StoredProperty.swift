@@ -1,20 +1,24 @@
 // `Mirror` cannot write, and a key path cannot be made from a name. So this file uses the type and the offset of each
 // stored property. Memory is accessed only as that type, and only for strong variables.
 
-/// A stored `var` of a struct or a class.
+/// A stored property of a struct or a class.
 struct StoredProperty<Root> {
     let name: String
     let type: Any.Type
+    /// False for a `let`, which must not be set.
+    let isVariable: Bool
     /// False for `weak` and `unowned`. Such a property cannot be compared or set.
     let isStrong: Bool
     private let offset: Int
 
-    static var all: [StoredProperty] {
+    static var variables: [StoredProperty] { withConstants.filter(\.isVariable) }
+
+    static var withConstants: [StoredProperty] {
         // A state machine can be restored without a node.
         guard CompilerCheck.refusal == nil else { return [] }
-        return TypeField.all(of: Root.self).enumerated().filter(\.element.isVariable).map { index, field in
+        return TypeField.all(of: Root.self).enumerated().map { index, field in
             StoredProperty(
-                name: field.name, type: field.type, isStrong: field.isStrong,
+                name: field.name, type: field.type, isVariable: field.isVariable, isStrong: field.isStrong,
                 offset: TypeField.offset(ofProperty: index, in: Root.self))
         }
     }
@@ -45,6 +49,19 @@ struct StoredProperty<Root> {
         }
         if let type = type as? any Equatable.Type { return areEqual(type) }
         return _openExistential(type, do: areIdentical)
+    }
+
+    /// Nil for another type.
+    func value<Value>(as _: Value.Type, in root: Root) -> Value? {
+        guard Value.self == type else { return nil }
+        var root = root
+        return withAddress(in: &root) { $0.load(as: Value.self) } as Value
+    }
+
+    /// Does nothing for a constant, or a value of another type.
+    func set<Value>(to value: Value, in root: inout Root) {
+        guard isVariable, Value.self == type else { return }
+        withAddress(in: &root) { $0.assumingMemoryBound(to: Value.self).pointee = value }
     }
 
     /// Returns a function that sets the property to the value that it has in `source` now.

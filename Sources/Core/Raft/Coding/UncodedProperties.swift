@@ -15,13 +15,18 @@ extension LocalProperties where Machine: Codable {
         }
         guard case (let keys?, let first, let second)? = coded else {
             self.init()
+            isInferred = true
             return
         }
         var lost: [StoredProperty<Machine>] = []
+        // Their defaults are objects or closures, or differ each time.
+        var marked: [StoredProperty<Machine>] = []
         var warnings: [String] = []
-        for property in StoredProperty<Machine>.all where !keys.contains(property.name) {
+        for property in StoredProperty<Machine>.variables where !keys.contains(property.name) {
             if property.isStrong, property.isSame(first, second) {
                 if !property.isSame(initial, first) { lost.append(property) }
+            } else if property.type is any LocalMark.Type {
+                marked.append(property)
             } else if !(property.type is any Encodable.Type) {
                 warnings.append(
                     "\(Machine.self).\(property.name) seems not to be coded, so restoring a snapshot resets it; implement localProperties() to keep it, or to say that it need not be kept"
@@ -29,9 +34,12 @@ extension LocalProperties where Machine: Codable {
             }
         }
         let setters = lost.map { ($0, $0.setter(toValueIn: initial)) }
+        let markedSetters = marked.map { $0.setter(toValueIn: initial) }
         self.init { restored in
+            for set in markedSetters { set(&restored) }
             for (property, set) in setters where property.isSame(restored, first) { set(&restored) }
         }
         self.warnings = warnings
+        isInferred = true
     }
 }

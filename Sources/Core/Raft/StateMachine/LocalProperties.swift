@@ -3,6 +3,8 @@
 public struct LocalProperties<Machine> {
     /// Lines for the log, about properties that a restore loses.
     package var warnings: [String] = []
+    /// Whether the library has chosen them, which does not say that the program means them to be local.
+    var isInferred = false
     package let restore: (inout Machine) -> Void
 
     /// - Parameter restore: Sets the properties of a state machine that has just been restored.
