@@ -190,6 +190,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         if let earlier, let origin = record.origin, origin == earlier.origin {
             record.storedShapes = earlier.storedShapes
             record.keptShapes = earlier.keptShapes
+            record.flaws.merge(earlier.flaws.filter { $0.key.hasPrefix(Self.lostProperty) }) { own, _ in own }
             return
         }
         let subjects = types.sorted { $0.key < $1.key }
@@ -210,6 +211,22 @@ package struct ReleaseOutline: @unchecked Sendable {
             keepShapes(of: subject, from: earlier, beside: shape)
             if mayLearnMore, earlier.version <= record.version { record.shapes[subject] = earlier.shapes[subject] }
         }
+        // After a failure that may pass, each further question would only wait again.
+        if findings.allSatisfy({ $0.2.allSatisfy(\.isLasting) }) { addLostProperties() }
+    }
+
+    private static let lostProperty = "the property "
+
+    private mutating func addLostProperties() {
+        let subjects = types.sorted { $0.key < $1.key }
+        let own = subjects.filter {
+            $0.key.hasPrefix(Self.machine) || Self.isMessage($0.key) || $0.value is any ReplicatedCommand.Type
+        }
+        let findings = DecoderProbe.examine { probe in
+            let search = LostProperties(programTypes: own.map { $0.value }, probe)
+            return subjects.flatMap { search.flaws(of: $0.value) }
+        }
+        for (name, text) in findings { record.flaws[Self.lostProperty + name] = text }
     }
 
     /// Leaves out a shape that this program is known not to fit. If it starts all the same, that change is intended.
