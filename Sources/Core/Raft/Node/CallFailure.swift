@@ -6,6 +6,21 @@ package protocol CallFailure: Error {
     var isHeld: Bool { get }
 }
 
+extension CallFailure {
+    package var mustWait: Bool { needsUpgrade || isHeld }
+
+    /// Call it in the caller's task, on an error that the program is about to get.
+    package func noted() -> Self {
+        if mustWait { WaitingCalls.hasOccurred?.withLock { $0 = true } }
+        return self
+    }
+}
+
+/// Tells whoever runs a program's code that one of its calls has to wait, whatever the program makes of the error.
+package enum WaitingCalls {
+    @TaskLocal package static var hasOccurred: Locked<Bool>?
+}
+
 extension RaftError: CallFailure {
     package var needsUpgrade: Bool { code == .unsupportedByMembers }
 }

@@ -105,7 +105,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         let result: (output: [UInt8], id: LogID)
         do { result = try await router.writeWithID(command: bytes, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
-            throw error
+            throw error.noted()
         }
         span?.end(failure: nil)
         return (try Self.output(in: result.output, outputs), result.id)
@@ -128,7 +128,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         let output: [UInt8]
         do { output = try await router.write(command: bytes, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
-            throw error
+            throw error.noted()
         }
         span?.end(failure: nil)
         return output
@@ -157,7 +157,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         let answer: [UInt8]
         do { answer = try await router.answer(to: request, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
-            throw error
+            throw error.noted()
         }
         span?.end(failure: nil)
         return try Self.answer(to: query, in: answer)
@@ -226,7 +226,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
                 try? await client.clock.pause(min(left, .milliseconds(250)))
                 if response.answer != request.known { return response }
             } catch {
-                guard error.code == .unavailable, !client.isClosed else { throw error }
+                guard error.code == .unavailable, !client.isClosed else { throw error.noted() }
                 if last == nil { failure = error }
             }
         }

@@ -41,7 +41,9 @@ func waitingItself<Value: Sendable>(
 ) async throws -> Value {
     let slot = PendingCallSlot()
     return try await withTaskCancellationHandler {
-        try await withUnsafeThrowingContinuation { slot.set(begin($0)) }
+        do { return try await withUnsafeThrowingContinuation { slot.set(begin($0)) } } catch let error as RaftError {
+            throw error.noted()
+        }
     } onCancel: {
         slot.cancel()
     }
@@ -60,5 +62,5 @@ func waiting<Value: Sendable>(
     } onCancel: {
         slot?.cancel()
     }
-    return try result.get()
+    do { return try result.get() } catch { throw error.noted() }
 }

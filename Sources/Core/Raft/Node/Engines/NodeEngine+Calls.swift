@@ -11,8 +11,12 @@ extension NodeEngine {
     func write(
         _ command: Served.Command, timeout: Duration, entry: AppliedEntry?
     ) async throws(RaftError) -> Served.Output {
-        let written = try await raft.write(admittedEntry(command, for: nil), timeout: timeout, entry: entry)
-        return try output(in: written, for: nil)
+        do {
+            let written = try await raft.write(admittedEntry(command, for: nil), timeout: timeout, entry: entry)
+            return try output(in: written, for: nil)
+        } catch {
+            throw error.noted()
+        }
     }
 
     /// `write` without a task. `completion` is called once, on any thread.
@@ -34,7 +38,11 @@ extension NodeEngine {
     // MARK: Single attempts
 
     func propose(_ command: Served.Command, options: ProposalOptions) async throws(RaftError) -> Served.Output {
-        try output(in: await raft.propose(admittedEntry(command, for: nil), options: options), for: nil)
+        do {
+            return try output(in: await raft.propose(admittedEntry(command, for: nil), options: options), for: nil)
+        } catch {
+            throw error.noted()
+        }
     }
 
     /// `propose` without a task. `completion` is called once, on any thread.
@@ -58,7 +66,9 @@ extension NodeEngine {
         // Only a cancellation ends the stream before the last answer.
         let cancelled = RaftError(.cancelled, "the calling task was cancelled", outcome: .unknown)
         var results = [Result<Served.Output, RaftError>](repeating: .failure(cancelled), count: commands.count)
-        for await (position, result) in answers.prefix(commands.count) { results[position] = result }
+        for await (position, result) in answers.prefix(commands.count) {
+            results[position] = result.mapError { $0.noted() }
+        }
         return results
     }
 
