@@ -65,6 +65,8 @@ package struct NodeEnvironment: Sendable {
     package var messageReaders: (any AnyObject & Sendable)?
     /// Set for applications and witnesses.
     package var clocks: ClockExchange?
+    /// Set for applications.
+    package var seeder: (any CommandSeeder)?
     /// A ``ForwardCheck`` for the commands of the node's state machine.
     package var forwardCheck: (any AnyObject & Sendable)?
     /// The budget at the start. With one, a snapshot that finds no room to be restored is tried again.
@@ -78,6 +80,8 @@ package struct NodeEnvironment: Sendable {
 
     /// The newest cluster version that this node reads and writes. A simulation lowers it to play the last release.
     package var supportedVersion = ClusterVersion.newest
+    /// Draws the secrets of an application. The node's seed will not do: clients see numbers that reveal it.
+    package var secretNumber: @Sendable () -> UInt64 = { .random(in: .min ... .max) }
     /// Tests of single steps turn ``LinkWatch`` off.
     var watchesLinks = true
     /// Hooks for simulations. Nil in production.

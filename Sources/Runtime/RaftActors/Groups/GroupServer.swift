@@ -106,6 +106,7 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
             configuration.environment.messageReaders = readers.withLock { $0 }
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
+            configuration.environment.secretNumber = settings.system.randomNumber
             return try Engine(
                 configuration, on: plan.loop, wallClock: settings.system.wallClock, logger: plan.logger,
                 makeNode: plan.makeNode)

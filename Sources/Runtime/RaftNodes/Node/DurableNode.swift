@@ -55,6 +55,7 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
                 withdraw = record(check, in: settings.directory)
                 checked.environment.messageReaders = MessageReaders(check.outline)
             }
+            checked.environment.secretNumber = settings.system.randomNumber
             var made: NodeServer.Member<Engine.Replicated>?
             let engine = try Engine(
                 checked, on: server.shared.loop, wallClock: settings.system.wallClock, logger: logger

@@ -185,8 +185,11 @@ package final class SimulatedNode: @unchecked Sendable {
             let all = [loop(1_000...20_000), disk, loop(applyLatency), loop(10_000...1_000_000), builds]
             let loops = NodeLoops(loop: all[0], disk: disk, apply: all[2], reads: all[3], builds: builds)
             let peers = try directory.peers()
+            var configuration = settings
+            let secrets = Locked(RandomSource(seed: others.next()))
+            configuration.environment.secretNumber = { secrets.withLock { $0.next() } }
             let parts = NodeParts(
-                configuration: settings, store: store, transport: network.transport(for: lifetime), loops: loops,
+                configuration: configuration, store: store, transport: network.transport(for: lifetime), loops: loops,
                 members: members, snapshots: makesSnapshots ? snapshots : nil, peers: peers,
                 seed: random.next(), logger: Logger(label: "simulation") { [log, id] _ in SimulatedLog(node: id, log) },
                 lifetime: lifetime, willApply: { [self] in try failMachineIfAsked() })

@@ -192,6 +192,7 @@ struct LeaderRules: RoleRules {
 
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
         if !sealing.waiting.isEmpty { appendSeals(&state, &effects) }
+        seedGathered(state)
         streak.noteAppend(now: state.now)
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
@@ -213,6 +214,14 @@ struct LeaderRules: RoleRules {
                 sealing.lastAnswering = batch.lastIndex
             }
         }
+    }
+
+    private mutating func seedGathered(_ state: borrowing NodeState) {
+        guard let seeder = state.settings.environment.seeder,
+            let version = state.membership.current?.policy.version, version >= .entrySeeds
+        else { return }
+        for at in gathered.indices { gathered[at].seed(by: seeder, in: state.currentTerm) }
+        gatheredBytes = gathered.reduce(0) { $0 + $1.byteCount }
     }
 
     func appendBlank(noting payload: [UInt8] = [], _ state: inout NodeState, _ effects: inout Effects) {

@@ -1,9 +1,11 @@
-/// The node's random numbers. They come from one seed, so that a simulation can repeat a run.
+/// Random numbers that come from one seed, so that a simulation or a replay can repeat them.
 ///
-/// The algorithm is xoshiro256** (Blackman and Vigna), seeded through SplitMix64. Use it for timeouts, jitter and ids,
-/// never for keys.
+/// The source in the context of an application or an actor cannot be predicted: it is SipHash-2-4 of a counter, under a secret
+/// key. ``init(seed:)`` gives xoshiro256** (Blackman and Vigna), seeded through SplitMix64, whose numbers reveal the next ones.
 public struct RandomSource: RandomNumberGenerator, Sendable {
+    /// With a key: its two halves, and the counter.
     private var state: (UInt64, UInt64, UInt64, UInt64)
+    private var hasKey = false
 
     /// Creates a source. The same seed always gives the same numbers.
     public init(seed: UInt64) {
@@ -18,7 +20,17 @@ public struct RandomSource: RandomNumberGenerator, Sendable {
         state = (next(), next(), next(), next())
     }
 
+    /// Uses the hashes of `key` whose first word is 0.
+    package init(key: SecretKey) {
+        state = (key.low, key.high, 0, 0)
+        hasKey = true
+    }
+
     public mutating func next() -> UInt64 {
+        if hasKey {
+            state.2 &+= 1
+            return SecretKey(low: state.0, high: state.1).hash(0, state.2)
+        }
         func rotate(_ x: UInt64, _ k: UInt64) -> UInt64 { (x << k) | (x >> (64 - k)) }
         let result = rotate(state.1 &* 5, 7) &* 9
         let t = state.1 << 17
