@@ -17,7 +17,7 @@ public import Raft
 ///
 /// It lives in memory, and is as deterministic as any `StateMachine`. Its timers and effects are replicated with it, and
 /// are part of its snapshots. So their types must stay decodable, like the commands.
-public protocol ReplicatedApplication: InMemoryStateMachine {
+public protocol ReplicatedApplication: InMemoryStateMachine, ApplicationForms {
     override associatedtype Command
     /// What `apply` returns: nothing, any `Codable` value, a `Result` of such values, or a `ReplicatedOutput`.
     override associatedtype Output

@@ -5,7 +5,7 @@
 ///
 /// A trap in `allows` or in the coding of a call, including its JSON, counts as a trap in that call. For the decoder of
 /// a message between actors, and for `ActorReply.init`, the quarantine counts values instead of actors.
-public protocol ActorMessage<Target>: Codable, Sendable {
+public protocol ActorMessage<Target>: Codable, Sendable, ActorMessageForms {
     /// The actor that takes it.
     associatedtype Target: ReplicatedActor = PlainTarget
     /// Inferred: `Target` for an `apply` without a context, else `Never`. It keeps a message with neither form from compiling.

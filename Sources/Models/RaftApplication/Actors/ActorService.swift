@@ -8,7 +8,7 @@ package import Raft
 ///     static func allows(_ call: ActorCall) -> Bool { call.isQuery || call.callerName == "checkout" }
 /// }
 /// ```
-public protocol ActorService: SendableMetatype {
+public protocol ActorService: SendableMetatype, ActorServiceForms {
     /// All kinds of actors.
     static var actors: [any ReplicatedActor.Type] { get }
     /// The number of Raft groups over which the actors are hashed, from 1 to 256; 32 by default. It can never change.
@@ -23,6 +23,8 @@ public protocol ActorService: SendableMetatype {
     /// It is independent of the cluster version, which belongs to the library. A service that an earlier release of the
     /// library has begun, and whose cluster version is held, differs in these ways:
     ///
+    /// - Below 8, the key of an effect is its place in the log, `context.random` can be guessed, and a refusal leaves its key
+    ///   free even if the message has done something.
     /// - Below 7, effects are not logged. If they contain a `UUID()`, or a release changes them without
     ///   `if context.version`, a pending one can run under another key.
     /// - Below 6, the keys of one call's effects follow their order, so do not request effects in a loop over a `Set`.

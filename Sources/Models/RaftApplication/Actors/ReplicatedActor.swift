@@ -24,7 +24,7 @@
 /// `raft snapshot trigger --group`.
 ///
 /// If `Timer` or `Effect` is not an enum, all its values share one name for a quarantine, such as `account/timer`.
-public protocol ReplicatedActor: Codable, Sendable {
+public protocol ReplicatedActor: Codable, Sendable, ActorForms {
     /// What a timer is for. Equal values are the same timer of one actor.
     associatedtype Timer: Codable & Hashable & Sendable = Never
     /// Work outside the cluster.
@@ -38,6 +38,9 @@ public protocol ReplicatedActor: Codable, Sendable {
     static var messages: [any ActorMessage<Self>.Type] { get }
     /// All queries that it answers. The default is none.
     static var queries: [any ActorQuery<Self>.Type] { get }
+    /// Takes effect if `static` is forgotten.
+    @_documentation(visibility: internal)
+    var queries: [any ActorQuery<Self>.Type] { get }
     /// The changes of the state at new versions of the service. An actor that is created later gets them after ``init()``.
     /// The default is none.
     static var migrations: [StateMigration<Self>] { get }
@@ -67,7 +70,10 @@ public protocol ReplicatedActor: Codable, Sendable {
 }
 
 extension ReplicatedActor {
-    public static var queries: [any ActorQuery<Self>.Type] { [] }
+    public static var queries: [any ActorQuery<Self>.Type] { Self().queries }
+
+    @_documentation(visibility: internal)
+    public var queries: [any ActorQuery<Self>.Type] { [] }
 
     public static var migrations: [StateMigration<Self>] { [] }
 

@@ -10,9 +10,8 @@ internal import RaftCommandLine
 ///
 /// The product `RaftActors` re-exports `RaftNodes` and `ArgumentParser`. `--version` prints the service's `version`,
 /// the release of swift-raft and the build of the program.
-public protocol ActorProgram: ActorService {
-    /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
-    /// is called `serve`, `dev` or `actor` replaces ours.
+public protocol ActorProgram: ActorService, ActorProgramForms {
+    /// The program's own commands, such as clients. One that is called `serve`, `dev` or `actor` replaces ours.
     static var commands: [any ParsableCommand.Type] { get }
 
     /// Changes the defaults of a host, and of each of its groups. Flags and variables have precedence.

@@ -16,13 +16,12 @@ internal import RaftCommandLine
 /// The exit codes are those of `raft`, also for a `RaftClientError` that one of your commands throws.
 ///
 /// A program that has its own `main` gets the same settings from `RaftNodeService.init(machine:flags:configure:logger:)`.
-public protocol NodeProgram: StateMachine {
+public protocol NodeProgram: StateMachine, NodeProgramForms {
     /// The state before the first command. It does not know the data directory, so a machine with files of its own
     /// takes their path from a variable, and cannot run under `dev`.
     init()
 
-    /// The program's own commands, such as clients. Write the type out: an array of another type is ignored. One that
-    /// is called `serve` or `dev` replaces ours.
+    /// The program's own commands, such as clients. One that is called `serve` or `dev` replaces ours.
     static var commands: [any ParsableCommand.Type] { get }
 
     /// Changes the defaults of a node, such as what its clients may do. Flags and variables have precedence, but a
