@@ -27,7 +27,8 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     public private(set) var caller: String?
     /// Random numbers that are the same on every member and in every replay: `Int.random(in: 1...6, using: &context.random)`.
     ///
-    /// They follow from the entry's index and time, so they can be guessed. Put a secret into the command instead.
+    /// They follow from a secret that the leader has put into the entry, so only those who can read the log can predict them.
+    /// That holds from cluster version 8 on.
     public var random = RandomSource(seed: 0)
 
     /// The version of the cluster when the entry was written. This library changes what an entry does only from a new
@@ -38,12 +39,13 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     var misuse: ContextMisuse?
     var timers = TimerTable<Machine.Timer>(owner: Machine.actorHooks?.ownerOfTimer)
     var effects = PendingEffects<Machine.Effect>()
+    var origins = Origins()
     // Only actors use these four.
     var messageStore = MessageStore()
     var sender: ActorAddress?
     var keys = MessageKeys()
-    /// Set when an actor refuses a message. A caller that reads it must clear it before it applies the message.
-    var isMessageRefused = false
+    /// Set while a message with a new idempotency key is applied.
+    var keyedMessage: KeyedMessage?
     private var requestCount: UInt32 = 0
 
     /// Sets a timer, or moves it if it is set. It never fires early, and fires late while there is no leader.
@@ -53,7 +55,7 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     public mutating func setTimer(_ timer: Machine.Timer, at time: LeaderTime) {
         misuse?.note("sets a timer")
         if earlier.setsTrappedTimersAside, isSetAside(timer) { return }
-        timers.set(timer, at: max(time, earliestDueTime))
+        timers.set(timer, at: max(time, earliestDueTime), origin: origins.origin(ofTimerFor: time))
     }
 
     /// A timer that set itself for a past time again and again would stay the first one, and no other would fire.
@@ -82,7 +84,7 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     @discardableResult
     public mutating func request(_ effect: Machine.Effect) -> EffectID {
         misuse?.note("requests an effect")
-        let id = EffectID(index: entry.index, number: requestCount)
+        let id = EffectID(index: entry.index, number: requestCount, key: origins.key(of: effect))
         requestCount += 1
         effects.append(effect, id)
         return id
@@ -96,12 +98,17 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
 
     /// Inlined, like all that each command uses: a call would look up the type of the context.
     @inline(__always)
-    mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?) {
+    mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?, seed: SecretKey? = nil) {
         self.entry = entry
         self.caller = caller
         now = max(now, time)
         requestCount = 0
-        // Replays depend on this seed, so it must never change.
-        random = RandomSource(seed: StableHash.mix(entry.index.rawValue, UInt64(bitPattern: time.nanoseconds)))
+        origins.beginEntry(seed: seed)
+        // Replays depend on both forms, so they must never change.
+        if let seed {
+            random = RandomSource(key: seed)
+        } else {
+            random = RandomSource(seed: StableHash.mix(entry.index.rawValue, UInt64(bitPattern: time.nanoseconds)))
+        }
     }
 }

@@ -34,6 +34,19 @@ private struct Till: ReplicatedApplication, Codable {
     }
 }
 
+private struct Biller: ReplicatedApplication, Codable {
+    struct Bill: ReplicatedCommand, Codable { var requiredVersion: UInt32 }
+    typealias Effect = Int
+
+    var hasGivenUp = false
+
+    static func limits(of effect: Int) -> EffectLimits { EffectLimits(maximumAttempts: 1) }
+
+    func apply(_ bill: Bill, in context: inout Context) { context.request(1) }
+
+    mutating func gaveUp(on effect: Int, id: EffectID, reason: String, in context: inout Context) { hasGivenUp = true }
+}
+
 /// Generic code, which does not know whether it has an application.
 private func withNodes<Machine: StateMachine & Sendable>(
     _ machine: Machine, _ body: (_ leader: RaftNode<Machine>, _ follower: RaftNode<Machine>) async throws -> Void
@@ -70,6 +83,21 @@ struct ApplicationOnNodeTests {
             #expect(try await follower.query(Till.Total(), .atLeast(id.index)) == 2)
             _ = try await follower.write(.init(amount: 3, delay: .milliseconds(10)))
             try await eventually("the effect") { effects.withLock { $0 == [5] } }
+        }
+    }
+
+    @Test("An attempt whose call has to wait for a rollout does not count, even if the handler replaces the error")
+    func wrappedError() async throws {
+        try await withNodes(Biller()) { leader, _ in
+            let attemptCount = Locked(0)
+            async let _ = leader.performEffects { _, _, attempt in
+                attemptCount.withLock { $0 = attempt.number }
+                if attempt.number <= 2 { _ = try? await leader.write(.init(requiredVersion: 9)) }
+                throw Till.Negative()
+            }
+            try await leader.write(.init(requiredVersion: 0))
+            try await leader.state.until { $0.hasGivenUp }
+            #expect(attemptCount.withLock { $0 } == 3)
         }
     }
 

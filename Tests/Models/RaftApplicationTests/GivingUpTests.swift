@@ -100,7 +100,7 @@ struct GivingUpTests {
         #expect(try attemptCount == 3 && failures(cluster, of: "ann") == Array(repeating: ["known: bounced"], count: 3))
     }
 
-    @Test("A limit that may be new waits for the version, and the effect is repeated meanwhile")
+    @Test("A limit holds in a rollout, and only `gaveUp` waits for the version")
     func heldWithNewLimit() throws {
         let cluster = try heldRollout()
         var attemptCount = 0
@@ -110,7 +110,7 @@ struct GivingUpTests {
         }
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")
         try cluster.advance(by: .seconds(3))
-        #expect(try attemptCount > 3 && failures(cluster, of: "ann") == [[], [], []])
+        #expect(try attemptCount == 3 && failures(cluster, of: "ann") == [[], [], []])
         try cluster.raiseVersion()
         try cluster.advance(by: .seconds(10))
         #expect(try failures(cluster, of: "ann") == Array(repeating: ["bad: bounced"], count: 3))
@@ -132,24 +132,6 @@ struct GivingUpTests {
         try cluster.send(Outbox.Send(address: "bad"), to: "ann")
         try cluster.advance(by: .seconds(30))
         #expect(try attemptCount == 7 && failures(cluster, of: "ann").first == ["bad: bounced"])
-    }
-
-    @Test(
-        "Beyond a limit that has waited, an attempt whose call had to wait too is repeated, and the last error is reported",
-        arguments: [true, false])
-    func refusedBeyondLimit(succeeds: Bool) throws {
-        let cluster = try heldRollout()
-        var failure: (any Error)? = Bounce()
-        cluster.onEffect(of: Outbox.self) { _, _, _ in if let failure { throw failure } }
-        try cluster.send(Outbox.Send(address: "bad"), to: "ann")
-        try cluster.advance(by: .seconds(3))
-        failure = RaftError(.unsupportedByMembers, "it is new")
-        try cluster.advance(by: .seconds(5))
-        try cluster.raiseVersion()
-        failure = succeeds ? nil : RaftError(.cancelled, "it is late")
-        try cluster.advance(by: .seconds(40))
-        #expect(try failures(cluster, of: "ann").first == (succeeds ? [] : failure.map { ["bad: \($0)"] }))
-        #expect(cluster.effects(of: Outbox.self).map(\.effect) == (succeeds ? ["bad"] : []))
     }
 
     @Test("A skipped entry ends the effect without telling the application, so it is not proposed again")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Timers and effects during a hold")
 struct HeldWorkTests {
-    private var replica = LoneReplica(Reminders())
+    private var replica = LoneReplica(Reminders(), secret: 1)
     private var rules = SchedulerRules(maximumReportCount: 10)
 
     private mutating func step(_ holds: TimerQuarantine = TimerQuarantine()) -> SchedulerRules.Step {

@@ -8,11 +8,19 @@ struct LoneReplica<Machine: ReplicatedApplication> {
     var machine: HostedApplication<Machine>
     /// The time of the next entries.
     var time = LeaderTime(sinceEpoch: .seconds(1000))
+    /// Draws the seeds of the next entries; nil for entries without one.
+    var seeds: RandomSource?
     private var last = LogID(term: 1, index: 1)
 
     init(_ application: Machine, version: ClusterVersion = .newest) {
         machine = HostedApplication(application)
         machine.context.clusterVersion = version
+    }
+
+    /// With a seed in each entry, as a leader writes them from version 8 on.
+    init(_ application: Machine, secret: UInt64) {
+        self.init(application)
+        seeds = RandomSource(seed: secret)
     }
 
     @discardableResult
@@ -24,7 +32,9 @@ struct LoneReplica<Machine: ReplicatedApplication> {
 
     mutating func apply(content: HostedCommand<Machine.Command>.Content) throws -> HostedOutput<Machine.Output> {
         last = LogID(term: 1, index: last.index.next)
-        return try machine.apply(HostedCommand(content, requiredVersion: 0), at: last)
+        var seed: SecretKey?
+        if let low = seeds?.next(), let high = seeds?.next() { seed = SecretKey(low: low, high: high) }
+        return try machine.apply(HostedCommand(content, seed: seed, requiredVersion: 0), at: last)
     }
 
     func digest() throws -> UInt64 {

@@ -106,7 +106,7 @@ struct TimerTableTests {
                 switch Int.random(in: 0..<(round < 6 ? 30 : 4), using: &random) {
                 case 0:
                     let first = model.first?.isHeld == false ? model.removeFirst().timer : nil
-                    let taken = actual.takeDue(at: LeaderTime(nanoseconds: 50), setBefore: actual.mark)
+                    let taken = actual.takeDue(at: LeaderTime(nanoseconds: 50), setBefore: actual.mark)?.timer
                     try #require(taken == first)
                 case 1...3:
                     actual.cancel(timer)

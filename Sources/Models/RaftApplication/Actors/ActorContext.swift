@@ -44,18 +44,14 @@ public struct ActorContext<Target: ReplicatedActor> {
     ///
     /// A time that has passed counts as ``now``.
     public mutating func setTimer(_ timer: Target.Timer, at time: LeaderTime) {
-        change(timer, to: max(time, agenda.earliestDueTime))
+        requests.timers.append(.init(timer: timer, due: max(time, agenda.earliestDueTime), wanted: time))
     }
 
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Target.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
 
     /// Removes a timer, if it is set.
-    public mutating func cancelTimer(_ timer: Target.Timer) { change(timer, to: nil) }
-
-    private mutating func change(_ timer: Target.Timer, to due: LeaderTime?) {
-        requests.timers.append(.init(timer: timer, due: due))
-    }
+    public mutating func cancelTimer(_ timer: Target.Timer) { requests.timers.append(.init(timer: timer)) }
 
     /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
     public func dueTime(of timer: Target.Timer) -> LeaderTime? {
@@ -127,15 +123,13 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// }
     /// ```
     ///
-    /// It undoes nothing, so refuse before you change the actor, request an effect or send a message: a repetition would do
-    /// that again. Outside a message's `apply` it does nothing.
+    /// Only a message that does nothing else can be refused. One that changes or removes the actor, sets or cancels a timer,
+    /// requests an effect or sends a message is an ordinary one, so that a repetition cannot do that again. Outside a message's
+    /// `apply` this method does nothing.
     ///
     /// A refusal is not final if an earlier attempt with that key got no answer. That attempt may still arrive, and be
     /// applied.
     ///
     /// Adding a refusal to an existing message is a change of behaviour, so put it under `if context.version`.
-    public mutating func refuse() {
-        requests.isRefused = true
-        if isNew { requests.isRemoved = true }
-    }
+    public mutating func refuse() { requests.isRefused = true }
 }

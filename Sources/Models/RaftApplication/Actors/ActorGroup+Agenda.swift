@@ -43,8 +43,10 @@ extension ActorGroup {
             return limits
         }
 
-        /// Names the effect in the whole service; an ``EffectID`` is unique only in its group.
-        package func key(_ effect: EffectID) -> String { "\(Service.groupIndex(of: kind, id)).\(effect)" }
+        /// What the receiver gets. An ``EffectID`` from below cluster version 8 is unique only in its group.
+        package func key(_ effect: EffectID) -> String {
+            effect.key?.text ?? "\(Service.groupIndex(of: kind, id)).\(effect)"
+        }
     }
 }
 

@@ -15,6 +15,10 @@ struct ActorInvocation {
         var dueTime: ((_ timer: any Codable & Hashable & Sendable, _ birth: UInt64) -> LeaderTime?)?
         /// Nil if no message waits.
         var backlogs: RouteBacklogs?
+        /// See ``EarlierRules/believesRefusals``.
+        var checksRefusal = false
+        /// Whether the call is a message with an idempotency key.
+        var hasKey = false
     }
 
     @usableFromInline var id: String
@@ -28,6 +32,9 @@ struct ActorInvocation {
     @usableFromInline var pendingEffectCount = 0
     @usableFromInline var agenda = Agenda()
     @usableFromInline var requests = ActorRequests()
+
+    /// Whether the actor has refused, and has asked for nothing that a refusal does not include.
+    var isOnlyRefusal: Bool { requests.isRefused && !requests.changesAgenda && (isNew || !requests.isRemoved) }
 
     @inlinable
     mutating func withContext<Target, Value>(for _: Target.Type, _ body: (inout ActorContext<Target>) -> Value) -> Value

@@ -4,7 +4,9 @@ struct ActorRequests {
     struct TimerChange {
         let timer: any Codable & Hashable & Sendable
         /// Nil cancels the timer.
-        let due: LeaderTime?
+        var due: LeaderTime?
+        /// The time that the actor has named, which may have passed.
+        var wanted: LeaderTime?
     }
 
     var timers: [TimerChange] = []

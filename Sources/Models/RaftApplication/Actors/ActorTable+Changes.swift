@@ -80,7 +80,9 @@ extension ActorTable {
         let cell: Cell<Target> = try cellToChange(of: ActorID(invocation.id), birth: index)
         invocation.agenda.birth = cell.birth
         invocation.isNew = cell.birth == index
-        return body(&cell.state, &invocation)
+        let reply = cell.run(body, during: &invocation)
+        if invocation.requests.isRefused, invocation.isNew { invocation.requests.isRemoved = true }
+        return reply
     }
 
     /// Prepares an invocation for `body`, which calls ``changeState(of:during:_:)``. Then does what the actor has asked for.
@@ -95,6 +97,8 @@ extension ActorTable {
             id: id.text, entry: outer.entry, now: outer.now, version: outer.version, caller: outer.caller,
             sender: outer.sender, random: outer.random, pendingEffectCount: outer.effects.count)
         invocation.agenda.earliestDueTime = outer.earliestDueTime
+        invocation.agenda.checksRefusal = !outer.earlier.believesRefusals
+        invocation.agenda.hasKey = outer.keyedMessage != nil
         if hasTimers, outer.timers.queue.count > 0 { showTimers(of: outer, to: &invocation) }
         if outer.messageStore.waitingCount > 0 {
             invocation.agenda.backlogs = RouteBacklogs(outer.messageStore, groupCount: Service.groupCount)
@@ -110,7 +114,7 @@ extension ActorTable {
         if invocation.requests.changesAgenda {
             pass(invocation.requests, to: &outer, id, birth: invocation.agenda.birth)
         }
-        if invocation.requests.isRefused { outer.isMessageRefused = true }
+        if invocation.requests.isRefused { outer.keyedMessage?.isRefused = true }
         if invocation.requests.isRemoved { remove(id) }
         return reply
     }
@@ -142,8 +146,8 @@ extension ActorTable {
     ) {
         for change in requests.timers {
             let key = ActorGroup<Service>.Timer(kind: target.kind, id: id, birth: birth, value: change.timer)
-            if let due = change.due, !requests.isRemoved {
-                outer.setTimer(key, at: due)
+            if let time = change.wanted, !requests.isRemoved {
+                outer.setTimer(key, at: time)
             } else {
                 outer.cancelTimer(key)
             }

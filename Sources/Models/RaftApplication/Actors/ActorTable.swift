@@ -15,6 +15,9 @@ struct ActorTable: Sendable {
         /// How often the state has changed since a snapshot saved it and read it back, up to ``busyCount``.
         final let changeCount: Atomic<UInt8>
 
+        /// The calls for which the state was copied, modulo 256: see ``run(_:during:)``.
+        final var copyCount: UInt8 = 0
+
         /// An actor with this many changes stays decoded after a snapshot.
         static var busyCount: UInt8 { 2 }
 
@@ -37,6 +40,8 @@ struct ActorTable: Sendable {
     final class Cell<Target: ReplicatedActor>: AnyCell, @unchecked Sendable {
         // @unchecked: as its superclass.
         var state: Target
+        /// A second state of a large actor, equal to the first between calls: see ``run(_:during:)``.
+        var twin: Cell<Target>?
 
         fileprivate override var stateType: Any.Type { Target.self }
 

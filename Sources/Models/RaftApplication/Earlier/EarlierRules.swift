@@ -1,9 +1,9 @@
 internal import Raft
 
-/// How an entry is applied that was written below `ClusterVersion.lowest`. All are false for later entries.
+/// How an entry is applied that was written below `ClusterVersion.newest`. All are false for later entries.
 ///
-/// A leader of this release writes no such entry. But stored logs have them, and a leader of 0.8.0 can add more during an
-/// upgrade. Each must lead to the same state as on a member of that release, so these rules never change.
+/// Stored logs have such entries, and a leader can add more during an upgrade from 0.8.0, or while the version is
+/// held. Each must lead to the same state as on a member of that release, so these rules never change.
 struct EarlierRules {
     private let version: UInt16
 
@@ -29,6 +29,8 @@ struct EarlierRules {
     var sortsEffects: Bool { version == 6 }
     /// Effects have no ``EffectRecord``, and the reports of their ends have ``EffectNote``s.
     var runsUnloggedEffects: Bool { version < 7 }
+    /// A refusal counts even if its message has changed or requested something.
+    var believesRefusals: Bool { version < 8 }
 }
 
 extension ApplicationContext {

@@ -9,7 +9,7 @@ public struct EffectLimits: Hashable, Sendable {
     public var maximumAttempts: Int?
     /// The version of your program that has added ``maximumAttempts`` and its `gaveUp`; nil for that of the running release.
     ///
-    /// Until this version is in use, the effect is repeated beyond its limit. So set it, or each later rollout suspends the limit.
+    /// An effect that has no attempt left waits until this version is in use, and is given up then.
     public var requiredVersion: UInt32?
 
     public init(queue: String = "", maximumConcurrent: Int? = nil, maximumAttempts: Int? = nil) {

@@ -16,7 +16,7 @@ struct EffectLog: Sendable {
     var isUnused: Bool { through == .zero && received.isEmpty && ended.isEmpty }
 
     mutating func noteEnd(of id: EffectID) {
-        if id.index > through { ended.insert(id) }
+        if id.index > through { ended.insert(id.place) }
     }
 
     /// Returns the record that this part completes, without the effects that have ended. Nil if there is none to apply.
@@ -32,7 +32,7 @@ struct EffectLog: Sendable {
         var record = try EffectRecord(decoding: exchange(&received, with: []))
         guard record.after == through, record.through > through, record.through < entry else { return nil }
         through = record.through
-        record.effects.removeAll { ended.contains($0.id) }
+        record.effects.removeAll { ended.contains($0.id.place) }
         ended = ended.filter { $0.index > record.through }
         return record
     }

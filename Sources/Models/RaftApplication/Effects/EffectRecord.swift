@@ -2,8 +2,8 @@ internal import Raft
 
 /// The effects that a range of entries has requested, as the leader has computed them.
 ///
-/// An id is only a position among the requests of its entry. Another build, or a program that is not deterministic, may
-/// request something else there. So each replica replaces its own effects with those of the record, and only these run. An
+/// Another build, or a program that is not deterministic, may request something else for an entry, or in another order.
+/// So each replica replaces its own effects with those of the record, and only these run. An
 /// id then names one value on every leader and in every replay. That costs one more commit, which all effects share that
 /// are unlogged at the time.
 ///
@@ -13,17 +13,21 @@ internal import Raft
 /// Replicas keep the bytes. One that cannot decode an effect carries on, and saves it in snapshots. As leader it holds
 /// that effect.
 ///
-/// The entry has 38 bytes, and 16 for each effect besides its value.
+/// The entry has 38 bytes, and 32 for each effect besides its value.
 ///
 ///     record  u64 index after which it begins · u64 its last index · effects
 ///     effect  u64 index and u32 number of its id · u32 length and CBOR of its value
+///
+/// If the id has a key, the length has its highest bit set, and the 16 bytes of the key stand between it and the CBOR.
 struct EffectRecord: Sendable {
     struct Effect {
+        fileprivate static let keyFlag: UInt32 = 1 << 31
+
         let id: EffectID
         /// Empty if the leader could not encode the value. Each replica then keeps its own.
         let bytes: [UInt8]
 
-        var encodedByteCount: Int { 16 + bytes.count }
+        var encodedByteCount: Int { (id.key == nil ? 16 : 32) + bytes.count }
     }
 
     /// An entry with a record, or with a piece of one. The effects of a call may be larger than any command.
@@ -93,7 +97,11 @@ extension [UInt8] {
 
     mutating func put(_ effect: EffectRecord.Effect) {
         put(effect.id)
-        put(counted: effect.bytes)
+        guard let key = effect.id.key else { return put(counted: effect.bytes) }
+        put(UInt32(clamping: effect.bytes.count) | EffectRecord.Effect.keyFlag)
+        put(key.high)
+        put(key.low)
+        self += effect.bytes
     }
 }
 
@@ -106,11 +114,16 @@ extension ByteReader {
     mutating func takeEffects() throws(RaftError) -> [EffectRecord.Effect] {
         var effects: [EffectRecord.Effect] = []
         while !rest.isEmpty {
-            let id = try takeEffectID()
-            if let last = effects.last, id <= last.id {
+            var id = try takeEffectID()
+            if let last = effects.last, id <= last.id.place {
                 throw RaftError(.corrupt, "effect \(id) is stored after effect \(last.id)")
             }
-            effects.append(EffectRecord.Effect(id: id, bytes: try takeCounted()))
+            let length = try take(UInt32.self)
+            if length & EffectRecord.Effect.keyFlag != 0 {
+                id.key = EffectID.Key(high: try take(UInt64.self), low: try take(UInt64.self))
+            }
+            let bytes = try take(count: Int(length & ~EffectRecord.Effect.keyFlag))
+            effects.append(EffectRecord.Effect(id: id, bytes: Array(bytes)))
         }
         return effects
     }

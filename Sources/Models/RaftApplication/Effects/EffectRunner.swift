@@ -37,11 +37,15 @@ package struct EffectRunner: Sendable {
             let subject: @Sendable () -> TrapSubject = { TrapSubject(effect: effect, id, of: Machine.self) }
             let run: @Sendable () async throws -> Void = { [traps = node.traps] in
                 try await threads.run(in: which.queue) {
-                    guard let traps else { return try await perform(effect, id, which) }
+                    guard let traps else {
+                        return try await ExcusedFailure.marking { try await perform(effect, id, which) }
+                    }
                     try await traps.runTask(subject) {
-                        do { try await perform(effect, id, which) } catch {
+                        do { try await ExcusedFailure.marking { try await perform(effect, id, which) } } catch {
                             // The kinds of the library's own errors decide whether the attempt counts.
-                            if error is CancellationError || error is any CallFailure { throw error }
+                            if error is CancellationError || error is any CallFailure || error is ExcusedFailure {
+                                throw error
+                            }
                             throw DescribedError(description: "\(error)")
                         }
                     }

@@ -44,6 +44,7 @@ extension PendingEffects {
 
     private func slot(for logged: EffectRecord.Effect) -> Slot {
         guard var own = slot(logged.id) else { return Slot(decoding: logged) }
+        own.id = logged.id
         if logged.bytes.isEmpty { return own }
         // The program's own value may have properties that it does not encode.
         guard (try? own.encoded()) == logged.bytes else { return Slot(decoding: logged) }

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// The effects that are not known to be done, in the order of their ids.
+/// The effects that are not known to be done, in the order of their ids. It finds them by the place of an id, whatever its key.
 struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     /// An effect as a digest has it, and an earlier snapshot.
     struct Record: Codable {
@@ -70,7 +70,8 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
         for (first, effects) in groups.sorted(by: { $0.key < $1.key }) {
             number = max(number, first)
             for slot in effects {
-                slots.append(Slot(id: EffectID(index: index, number: number), effect: slot.effect, offset: slot.offset))
+                let id = EffectID(index: index, number: number, key: slot.id.key)
+                slots.append(Slot(id: id, effect: slot.effect, offset: slot.offset))
                 number += 1
             }
         }
@@ -95,7 +96,7 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
     /// Nil unless the effect is pending.
     func slot(_ id: EffectID) -> Slot? {
         let end = position(after: id)
-        return end > 0 && slots[end - 1].id == id && slots[end - 1].isPending ? slots[end - 1] : nil
+        return end > 0 && slots[end - 1].id.place == id.place && slots[end - 1].isPending ? slots[end - 1] : nil
     }
 
     /// The value for an operator, also if this program cannot read it.
@@ -125,5 +126,7 @@ struct PendingEffects<Effect: Codable & Sendable>: Sendable {
 
     func position(afterEntry index: LogIndex) -> Int { position(after: EffectID(index: index, number: .max)) }
 
-    private func position(after id: EffectID) -> Int { firstOffset(below: slots.count) { slots[$0].id > id } }
+    private func position(after id: EffectID) -> Int {
+        firstOffset(below: slots.count) { (slots[$0].id.index, slots[$0].id.number) > (id.index, id.number) }
+    }
 }

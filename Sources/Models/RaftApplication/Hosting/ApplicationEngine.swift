@@ -56,6 +56,7 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
         // Commands that travel in a group would get no time.
         configuration.usesFastPath = false
         configuration.environment.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
+        configuration.environment.seeder = EntrySeeder(secretNumber: configuration.environment.secretNumber)
         let traces = configuration.tracer.map { EntryTraces($0) }
         configuration.tracer = traces
         self.clock = clock

@@ -2,6 +2,7 @@ internal import Raft
 
 /// What ``Envelope/beginCommand(at:of:in:)`` has written before a command of the program.
 struct CommandFront {
+    let seed: SecretKey?
     let time: LeaderTime
     let caller: String?
     /// The index at which the command begins.
@@ -12,11 +13,12 @@ struct CommandFront {
     /// - Parameter likelyCaller: saves making a string if the entry has the same caller.
     init?(of bytes: ArraySlice<UInt8>, likelyCaller: String? = nil) {
         let kindAt = bytes.startIndex + Envelope.mark.count
-        let timeAt = kindAt + 1
+        seed = Envelope.seed(of: bytes)
+        let timeAt = kindAt + 1 + (seed == nil ? 0 : Envelope.seedSize)
         let lengthAt = timeAt + MemoryLayout<Int64>.size
         let callerAt = lengthAt + MemoryLayout<UInt16>.size
         guard callerAt <= bytes.endIndex, bytes.has(Envelope.mark, at: bytes.startIndex..<kindAt),
-            bytes[kindAt] == Envelope.Kind.command.rawValue
+            bytes[kindAt] == Envelope.Kind.command.rawValue | (seed == nil ? 0 : Envelope.seedFlag)
         else { return nil }
 
         time = LeaderTime(nanoseconds: bytes.littleEndian(Int64.self, at: timeAt))
@@ -33,7 +35,7 @@ struct CommandFront {
 }
 
 extension ArraySlice<UInt8> {
-    fileprivate func littleEndian<Number: FixedWidthInteger>(_: Number.Type, at index: Int) -> Number {
+    func littleEndian<Number: FixedWidthInteger>(_: Number.Type, at index: Int) -> Number {
         var number: Number = 0
         for place in 0..<MemoryLayout<Number>.size { number |= Number(self[index + place]) &<< (8 * place) }
         return number

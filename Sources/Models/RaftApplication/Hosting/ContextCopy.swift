@@ -9,6 +9,7 @@ struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
     let effects: PendingEffects<Machine.Effect>
     let messageStore: MessageStore
     let keys: KeyLog
+    let groupID: UInt64?
     let earlier: EarlierRules
 
     init(_ context: ApplicationContext<Machine>) {
@@ -17,6 +18,7 @@ struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
         effects = context.effects
         messageStore = context.messageStore
         keys = context.keys.log
+        groupID = context.origins.groupID
         earlier = context.earlier
     }
 

@@ -73,7 +73,7 @@ package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateM
                     outputs.append(try applyOther(item, of: batch, &cursor))
                     continue
                 }
-                context.begin(item.id, at: front.time, for: front.caller)
+                context.begin(item.id, at: front.time, for: front.caller, seed: front.seed)
                 let bytes = item.bytes[front.end...]
                 let output =
                     if let applyMessage {
@@ -122,10 +122,10 @@ package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateM
             context.begin(id, at: context.now, for: nil)
             return HostedOutput(bare: try context.withoutTime { try application.apply(command, in: &$0) })
         case .command(let command, let time, let caller):
-            context.begin(id, at: time, for: caller)
+            context.begin(id, at: time, for: caller, seed: entry.seed)
             return HostedOutput(try application.apply(command, in: &context), caller: caller)
         case .repair(let time, .giveUp(let effectID, let reason?)):
-            context.begin(id, at: time, for: nil)
+            context.begin(id, at: time, for: nil, seed: entry.seed)
             let effect = context.effects[effectID]
             context.endEffect(effectID)
             if let effect {
@@ -134,34 +134,35 @@ package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateM
                 }
                 part(subject)
                 defer { part(nil) }
+                context.origins.beginGivingUp(effectID)
                 do { try application.gaveUp(on: effect, id: effectID, reason: reason, in: &context) } catch {
                     throw PartFailure(error, in: subject())
                 }
             }
             return .upkeep
         case .repair(let time, let repair):
-            context.begin(id, at: time, for: nil)
+            context.begin(id, at: time, for: nil, seed: entry.seed)
             try context.apply(repair)
             if case .guardedUpkeep(let done, let quarantine, _) = repair {
                 try keepUp(done: done, quarantine: quarantine, noting: part)
             }
             return .upkeep
-        case .messages(let time, let entry):
-            context.begin(id, at: time, for: nil)
+        case .messages(let time, let delivery):
+            context.begin(id, at: time, for: nil, seed: entry.seed)
             guard let messageApplier else {
                 throw RaftError(.corrupt, "the entry is for actors, and \(Machine.self) has none")
             }
-            let acknowledgement = try messageApplier.apply(entry, to: &application, in: &context)
+            let acknowledgement = try messageApplier.apply(delivery, to: &application, in: &context)
             for mismatch in exchange(&context.messageStore.mismatches, with: []) {
                 TrapScope.reportDivergence(at: "\(mismatch.sender)", mismatch.text)
             }
             return HostedOutput(acknowledgement: acknowledgement)
         case .effects(let time, let recordPart):
-            context.begin(id, at: time, for: nil)
+            context.begin(id, at: time, for: nil, seed: entry.seed)
             try context.effects.apply(recordPart, in: id.index)
             return .upkeep
         case .upkeep(let time, let done):
-            context.begin(id, at: time, for: nil)
+            context.begin(id, at: time, for: nil, seed: entry.seed)
             try keepUp(done: done, quarantine: TimerQuarantine(), noting: part)
             return .upkeep
         }
@@ -177,14 +178,15 @@ package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateM
         let mark = context.timers.mark
         var isolation = TimerIsolation(for: context)
         for _ in 0..<Self.maximumTimersPerEntry {
-            guard let timer = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
+            guard let (timer, origin) = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
             part { TrapSubject(timer: timer, of: Machine.self) }
             defer { part(nil) }
             if quarantine.contains(timer, of: Machine.self) {
-                context.timers.set(timer, at: .trapped)
+                context.timers.set(timer, at: .trapped, origin: origin)
                 continue
             }
             isolation?.prepare(&context, for: timer)
+            context.origins.beginFiring(timer, of: origin)
             do { try application.fire(timer, in: &context) } catch {
                 throw PartFailure(error, in: TrapSubject(timer: timer, of: Machine.self))
             }

@@ -11,15 +11,45 @@ enum Envelope {
         case effects = 18
     }
 
-    /// Returns the kind and a reader of what follows it; nil for bytes without the mark.
+    /// Added to the kind of an entry that has a seed.
+    static let seedFlag: UInt8 = 0x80
+    static let seedSize = 16
+
+    /// Returns the kind and a reader of what follows it and the seed; nil for bytes without the mark.
     static func open(_ bytes: ArraySlice<UInt8>) throws -> (Kind, ByteReader)? {
         guard bytes.starts(with: mark) else { return nil }
         var rest = ByteReader(bytes.dropFirst(mark.count), of: "entry of an application")
         let number = try rest.take(UInt8.self)
-        guard let kind = Kind(rawValue: number) else {
+        guard let kind = Kind(rawValue: number & ~seedFlag) else {
             throw RaftError(.corrupt, "kind \(number) of an application's entries needs a later release")
         }
+        if number & seedFlag != 0 { _ = try rest.take(count: seedSize) }
         return (kind, rest)
+    }
+
+    /// Nil for an entry that was written below cluster version 8, and for one that is cut short.
+    static func seed(of bytes: ArraySlice<UInt8>) -> SecretKey? {
+        let kindAt = bytes.startIndex + mark.count
+        guard kindAt + seedSize < bytes.endIndex, bytes[kindAt] & seedFlag != 0, bytes.has(prefix: mark) else {
+            return nil
+        }
+        return SecretKey(
+            low: bytes.littleEndian(UInt64.self, at: kindAt + 1), high: bytes.littleEndian(UInt64.self, at: kindAt + 9))
+    }
+
+    /// Appends a valid entry with this seed. One without an envelope has no place for it, and a record runs no code that needs it.
+    static func append(_ entry: ArraySlice<UInt8>, to payload: inout [UInt8], seed: @autoclosure () -> SecretKey) {
+        let kindAt = entry.startIndex + mark.count
+        guard entry.has(prefix: mark), kindAt < entry.endIndex, entry[kindAt] != Kind.effects.rawValue else {
+            payload += entry
+            return
+        }
+        let seed = seed()
+        payload += mark
+        payload.append(entry[kindAt] | seedFlag)
+        payload.put(seed.low)
+        payload.put(seed.high)
+        payload += entry[kindAt...].dropFirst(entry[kindAt] & seedFlag == 0 ? 1 : 1 + seedSize)
     }
 
     static func begin(_ kind: Kind, in bytes: inout [UInt8]) {
@@ -68,7 +98,8 @@ enum Envelope {
     /// Replaces the time of the valid command at this place of the payload.
     static func setTime(_ time: LeaderTime, in payload: inout [UInt8], at command: Range<Int>) {
         guard payload[command].has(prefix: mark) else { return }
-        let place = command.lowerBound + mark.count + 1
+        let kindAt = command.lowerBound + mark.count
+        let place = kindAt + 1 + (payload[kindAt] & seedFlag == 0 ? 0 : seedSize)
         withUnsafeBytes(of: time.nanoseconds.littleEndian) {
             payload.replaceSubrange(place..<place + $0.count, with: $0)
         }
@@ -85,6 +116,8 @@ enum Envelope {
 ///     repair    FE 52 41 FE · u8 16 · i64 time · CBOR of an `AgendaRepair`
 ///     messages  FE 52 41 FE · u8 17 · i64 time · a `DeliveryEntry`
 ///     effects   FE 52 41 FE · u8 18 · i64 time · an `EffectRecord.Part`
+///
+/// From cluster version 8 on, the leader adds 128 to each kind but the last, and puts a seed of 16 bytes before the time.
 package struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     enum Content {
         /// As the state machine wrote it before it became an application.
@@ -98,10 +131,13 @@ package struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     }
 
     let content: Content
+    /// Nil until the entry is in the log: see ``EntrySeeder``.
+    let seed: SecretKey?
     package let requiredVersion: UInt32
 
-    init(_ content: Content, requiredVersion: UInt32) {
+    init(_ content: Content, seed: SecretKey? = nil, requiredVersion: UInt32) {
         self.content = content
+        self.seed = seed
         self.requiredVersion = requiredVersion
     }
 
@@ -113,6 +149,13 @@ package struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
     }
 
     package func encode(into bytes: inout [UInt8]) {
+        guard let seed else { return encodeContent(into: &bytes) }
+        var entry: [UInt8] = []
+        encodeContent(into: &entry)
+        Envelope.append(entry[...], to: &bytes, seed: seed)
+    }
+
+    private func encodeContent(into bytes: inout [UInt8]) {
         switch content {
         case .bare(let command): command.encode(into: &bytes)
         case .command(let command, let time, let caller):
@@ -139,6 +182,7 @@ package struct HostedCommand<Command: ReplicatedCommand>: ReplicatedCommand {
 
     package init(decoding bytes: ArraySlice<UInt8>) throws {
         requiredVersion = 0
+        seed = Envelope.seed(of: bytes)
         guard case (let kind, var rest)? = try Envelope.open(bytes) else {
             content = .bare(try Command(decoding: bytes))
             return

@@ -403,7 +403,7 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         let (now, failure) = (loop.now, error.map { "\($0)" })
         // The handler's own call has to wait for a rollout, a quarantine or a stop of writes. Its work outside may have succeeded.
         let isStopped = error != nil && node?.withStatus { $0.writeStop != nil } == true
-        let isExcused = isStopped || (error as? any CallFailure).map { $0.needsUpgrade || $0.isHeld } ?? false
+        let isExcused = isStopped || error is ExcusedFailure || (error as? any CallFailure)?.mustWait == true
         let pause = state.withLock { state -> Duration? in
             guard state.term == term,
                 let pause = state.rules?.ended(attempt, failure: failure, isExcused: isExcused, now: now)

@@ -19,6 +19,8 @@ enum SavedContext<Machine: ReplicatedApplication> {
         var effects: [PendingEffects<Machine.Effect>.Record]
         /// See ``PendingEffects/offsets``.
         var effectOffsets: [Int32]?
+        /// See ``Origins/groupID``.
+        var groupID: UInt64?
     }
 
     static func write(_ context: ContextCopy<Machine>, to sink: StateSnapshot.Sink) throws {
@@ -33,7 +35,8 @@ enum SavedContext<Machine: ReplicatedApplication> {
             try Section.timers.put(context.timers.encoded(as: Machine.Timer.self), into: sink)
         }
         var agenda = Agenda(
-            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets)
+            time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets,
+            groupID: context.groupID)
         if context.earlier.runsUnloggedEffects {
             // A member of 0.8.0 would take the bytes in the section for logged ones, which no note can move.
             agenda.effects = context.effects.records
@@ -59,6 +62,7 @@ enum SavedContext<Machine: ReplicatedApplication> {
         if let bytes = try Section.agenda.take(from: &contents) {
             let agenda = try CodedValue.state(Agenda.self, from: bytes)
             context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
+            context.origins.groupID = agenda.groupID
             context.timers.add(agenda.timers)
             let offsets = agenda.effectOffsets ?? []
             context.effects =

@@ -28,10 +28,8 @@ struct SchedulerRules {
         var limits = EffectLimits()
         /// How many of the attempts do not count towards the limit.
         var excusedCount = 0
-        /// Whether the last attempt is one of them. Its work outside may have succeeded, so it is repeated even beyond the limit.
-        var isExcused = false
 
-        var isFinal: Bool { !isExcused && limits.maximumAttempts.map { count - excusedCount >= $0 } ?? false }
+        var isFinal: Bool { limits.maximumAttempts.map { count - excusedCount >= $0 } ?? false }
     }
 
     static let pauses = Duration.milliseconds(100)...Duration.seconds(30)
@@ -77,7 +75,7 @@ struct SchedulerRules {
     ///   - isAhead: whether `time` is ahead of the wall clocks.
     ///   - slotCount: how many effects of a queue may run at once, unless it has a limit of its own.
     ///   - timeout: after which an attempt is cancelled.
-    ///   - mayGiveUp: false while the version that a limit needs is not in use. The effect is then repeated beyond its limit.
+    ///   - mayGiveUp: false while the version that a limit needs is not in use. An effect without attempts then waits.
     ///   - limits: asked once for each of the ``newEffects(in:)`` that is not suspended.
     mutating func step<Machine>(
         _ context: ApplicationContext<Machine>, time: LeaderTime, isAhead: Bool = false, now: Instant,
@@ -198,11 +196,14 @@ struct SchedulerRules {
                 continue
             }
             let limits = ownLimits[id] ?? EffectLimits(queue: name)
+            let givesUp = failures[id]?.isFinal == true
+            if givesUp, !mayGiveUp(limits) {
+                retry(id, limits, at: now + .seconds(1))
+                continue
+            }
             let attempt = Attempt(id: id, number: (failures[id]?.count ?? 0) + 1)
             queues[name]?.takeSlot(isRetry: attempt.number > 1)
             earliestStart = earliestStart ?? now
-            let mayRepeat = !mayGiveUp(limits) && stuckCounts[id] != Self.maximumStuckCount
-            let givesUp = failures[id]?.isFinal == true && !mayRepeat
             running[id] = (attempt.number, now, limits, givesUp)
             if givesUp, let failure = failures[id] {
                 step.giveUp.append((attempt, failure))
@@ -250,7 +251,6 @@ struct SchedulerRules {
         // If the entry that gives up has failed, the application must still learn why the effect has.
         if !givesUp {
             noted.reason = failure.cut(toBytes: 300)
-            noted.isExcused = isExcused
             if isExcused { noted.excusedCount += 1 }
         }
         failures[id] = noted
@@ -272,6 +272,8 @@ struct SchedulerRules {
 extension ApplicationContext {
     /// When an entry is needed to fire a timer or to forget keys; nil if none is.
     fileprivate var nextUpkeep: LeaderTime? {
+        // The timers from before the upgrade need the id of the group in each backup, and any entry brings it.
+        if origins.groupID == nil, timers.count > 0, clusterVersion >= .entrySeeds { return now }
         var due = timers.nextDue ?? .trapped
         if let expiry = keys.log.nextExpiry {
             // Any client's message forgets them too. So a busy group needs no such entry, and an idle one only one a minute.

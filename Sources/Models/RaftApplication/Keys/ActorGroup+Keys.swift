@@ -6,6 +6,11 @@ struct MessageKey: Sendable {
     let seconds: UInt32
 }
 
+/// What an actor has made of a message with a key.
+struct KeyedMessage: Sendable {
+    var isRefused = false
+}
+
 extension MessageKey {
     init(checking text: String, seconds: UInt32) throws(RaftError) {
         guard (1...255).contains(text.utf8.count) else {
@@ -40,10 +45,11 @@ extension ActorGroup {
 
         let keepsName = context.earlier.storesNamedKeys
         let digest = command.digest(forNamedKey: keepsName)
-        context.isMessageRefused = false
+        context.keyedMessage = KeyedMessage()
+        defer { context.keyedMessage = nil }
         let reply = try tables[command.kind.position].apply(
             command.message, by: command.handler, to: ActorID(command.id), in: &context)
-        if context.isMessageRefused, !keepsName { return Output(reply) }
+        if context.keyedMessage?.isRefused == true, !keepsName { return Output(reply) }
 
         let record = KeyRecord(
             hash: hash, messageDigest: digest, expiry: context.now + .seconds(key.seconds),

@@ -86,8 +86,8 @@ extension ApplicationContext {
             try finishEffects(encoded: done)
             let mark = timers.mark
             for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
-                guard let timer = timers.takeDue(at: now, setBefore: mark) else { break }
-                timers.set(timer, at: .held)
+                guard let (timer, origin) = timers.takeDue(at: now, setBefore: mark) else { break }
+                timers.set(timer, at: .held, origin: origin)
             }
         }
     }

@@ -24,7 +24,11 @@ struct TimerIsolation<Machine: ReplicatedApplication> {
         let owner = actors.ownerOfTimer(timer)
         let count = firedCounts[owner] ?? 0
         firedCounts[owner] = count + 1
-        context.random = RandomSource(seed: StableHash.mix(StableHash.mix(seed, owner), count))
+        if let entrySeed = context.origins.seed {
+            context.random = RandomSource(key: entrySeed.key(for: .actorSeed, owner, count))
+        } else {
+            context.random = RandomSource(seed: StableHash.mix(StableHash.mix(seed, owner), count))
+        }
     }
 
     /// Numbers each actor's effects from a hash of its address on. Actors do not see these ids while they run.

@@ -66,11 +66,12 @@ struct TimerQueue: Sendable {
         pages.insert(TimerPage(Array(rows[cut...])), at: at + 1)
     }
 
-    mutating func remove(at place: TimerRow.Place) {
-        guard !pages.isEmpty else { return }
+    @discardableResult
+    mutating func remove(at place: TimerRow.Place) -> TimerRow? {
+        guard !pages.isEmpty else { return nil }
         let at = page(for: place)
         let removed = pages[at].change { rows in rows.position(of: place).map { rows.remove(at: $0) } }
-        guard let removed else { return }
+        guard let removed else { return nil }
         tally(removed, times: -1)
         if pages[at].count == 0 {
             pages.remove(at: at)
@@ -78,6 +79,7 @@ struct TimerQueue: Sendable {
             mergeIfSparse(at)
         }
         mergeIfSparse(at - 1)
+        return removed
     }
 
     /// Joins a page with the next one, if both together are at most half full.

@@ -6,6 +6,8 @@ internal import Raft
 ///
 ///     i64 due time · u64 owner · u64 digest · u32 length and CBOR of the timer
 ///
+/// From cluster version 8 on, the length may have its highest bit set. A u64 origin then stands between it and the CBOR.
+///
 /// The owner is the birth of the timer's actor, or 0. Only the build that wrote the snapshot relies on the owner and
 /// the digest. A held timer has the due time 2^63 − 2, or 2^63 − 3 after a trap.
 struct TimerRow: Sendable {
@@ -25,10 +27,13 @@ struct TimerRow: Sendable {
 
     /// The due time, the owner, the digest and the length.
     static let headerSize = 28
+    private static let originFlag: UInt32 = 1 << 31
 
     let place: Place
     /// See ``TimerTable/init(owner:)``.
     let owner: UInt64
+    /// See ``Origins``; 0 for a timer that was set below cluster version 8. No digest covers it.
+    let origin: UInt64
     /// Nil for a timer from a snapshot.
     private let value: (any AnyObject & Sendable)?
     /// The digest of the value; nil until it is needed.
@@ -36,9 +41,10 @@ struct TimerRow: Sendable {
     /// The row as a snapshot holds it; empty until one does.
     var saved: ArraySlice<UInt8> = []
 
-    init(_ timer: some Sendable, at place: Place, owner: UInt64) {
+    init(_ timer: some Sendable, at place: Place, owner: UInt64, origin: UInt64) {
         self.place = place
         self.owner = owner
+        self.origin = origin
         value = Value(timer)
     }
 
@@ -49,13 +55,17 @@ struct TimerRow: Sendable {
         owner = try reader.take(UInt64.self)
         digest = try reader.take(UInt64.self)
         value = nil
-        _ = try reader.take(count: Int(try reader.take(UInt32.self)))
+        let length = try reader.take(UInt32.self)
+        let hasOrigin = length & Self.originFlag != 0
+        origin = hasOrigin ? try reader.take(UInt64.self) : 0
+        guard hasOrigin == (origin != 0) else { throw RaftError(.corrupt, "saved timers: one has the origin 0") }
+        _ = try reader.take(count: Int(length & ~Self.originFlag))
         saved = all[..<reader.rest.startIndex]
     }
 
     func timer<Timer: Codable & Sendable>(as _: Timer.Type) throws -> Timer {
         if let value = value as? Value<Timer> { return value.timer }
-        return try CodedValue.state(Timer.self, in: saved.dropFirst(Self.headerSize))
+        return try CodedValue.state(Timer.self, in: saved.dropFirst(Self.headerSize + (origin == 0 ? 0 : 8)))
     }
 
     /// Returns the digest of the value, and computes it the first time.
@@ -71,7 +81,10 @@ struct TimerRow: Sendable {
         bytes.put(place.due.nanoseconds)
         bytes.put(owner)
         bytes.put(try takeDigest(as: type))
-        bytes.put(counted: try CodedValue.state(timer(as: type)))
+        let value = try CodedValue.state(timer(as: type))
+        bytes.put(UInt32(clamping: value.count) | (origin == 0 ? 0 : Self.originFlag))
+        if origin != 0 { bytes.put(origin) }
+        bytes += value
         saved = bytes[...]
     }
 }

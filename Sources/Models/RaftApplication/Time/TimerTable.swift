@@ -70,13 +70,15 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
 
     // MARK: Changes
 
-    mutating func set(_ timer: Timer, at due: LeaderTime) {
+    /// - Parameter origin: see ``Origins``. A timer that is only moved keeps its own, as a backup has it.
+    mutating func set(_ timer: Timer, at due: LeaderTime, origin: @autoclosure () -> UInt64 = 0) {
         let owner = owner?(timer) ?? 0
         let place = TimerRow.Place(due: due, number: mark)
         mark += 1
         prepareIndex(for: owner)
-        if let old = index.withLock({ $0.places.updateValue(place, forKey: timer) }) { queue.remove(at: old) }
-        queue.insert(TimerRow(timer, at: place, owner: owner))
+        let oldPlace = index.withLock { $0.places.updateValue(place, forKey: timer) }
+        let old = oldPlace.flatMap { queue.remove(at: $0) }
+        queue.insert(TimerRow(timer, at: place, owner: owner, origin: old?.origin ?? origin()))
     }
 
     mutating func cancel(_ timer: Timer) {
@@ -84,12 +86,11 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     }
 
     /// Removes the first timer, if it is due and was set before `mark` was read.
-    mutating func takeDue(at now: LeaderTime, setBefore mark: UInt64) -> Timer? {
+    mutating func takeDue(at now: LeaderTime, setBefore mark: UInt64) -> (timer: Timer, origin: UInt64)? {
         guard let first = queue.first, first.due <= now, first.number < mark else { return nil }
         guard let timer = queue[first].flatMap(record)?.timer else { return nil }
         _ = removeFromIndex(timer)
-        queue.remove(at: first)
-        return timer
+        return (timer, queue.remove(at: first)?.origin ?? 0)
     }
 
     private mutating func removeFromIndex(_ timer: Timer) -> TimerRow.Place? {
@@ -118,7 +119,7 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     ///   test of a new release, and the next snapshot encodes it again, in this release's form.
     mutating func restore(_ saved: TimerQueue, isOfThisProgram: Bool) throws {
         guard isOfThisProgram else {
-            for row in saved.rows { set(try row.timer(as: Timer.self), at: row.place.due) }
+            for row in saved.rows { set(try row.timer(as: Timer.self), at: row.place.due, origin: row.origin) }
             return
         }
         var undecoded: [UInt64: [TimerRow.Place]] = [:]

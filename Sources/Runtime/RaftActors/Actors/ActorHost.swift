@@ -59,7 +59,7 @@ public final class ActorHost<Service: ActorService>: Sendable {
     /// Sets what does the effects of one kind of actor. Call it on every host; until then these effects wait.
     ///
     /// An effect runs at least once, on the host that leads its group, and is tried again after an error. Its `key` is the same
-    /// in every attempt, and no other effect of the service has it. Give it to the receiver, so that it can ignore a repetition.
+    /// in every attempt, and no other effect has it: see `EffectID`. Give it to the receiver, so that it can ignore a repetition.
     public func onEffect<Target: ReplicatedActor>(
         of type: Target.Type,
         _ perform:

@@ -15,7 +15,7 @@ extension RaftHost where Machine: ReplicatedApplication {
     /// - Parameters:
     ///   - maximumConcurrent: how many attempts of each queue in each group may run at once.
     ///   - timeout: after this time an attempt is cancelled, and then repeated.
-    ///   - perform: does the work. An effect's id is unique only together with the name of its group.
+    ///   - perform: does the work.
     /// - Throws: `RaftError.Code.invalidConfiguration` for a limit that is not above zero, or a second call at once.
     public func performEffects(
         maximumConcurrent: Int = 16, timeout: Duration = .seconds(60),

@@ -27,7 +27,7 @@ struct EffectDrop: AsyncParsableCommand {
             \(Failure.exitCodeHelp)
             """)
 
-    @Argument(help: "The effect, as `raft effect list` names it, such as 512.0.") var id: String
+    @Argument(help: "The effect, as `raft effect list` names it.") var id: String
     @OptionGroup var options: AdminOptions
 
     func run() async throws { try await options.repair(.init(.dropEffect, id: id), saying: "dropped effect \(id)") }
