@@ -127,6 +127,9 @@ package final class ServingGate: Sendable {
         (1..<ClusterVersion.exactCoding.rawValue).contains(clusterVersion.load(ordering: .relaxed)) ? .earlier : .usual
     }
 
+    /// The rules for bytes from a client or another group, which may have been written before the version rose.
+    package var codingRulesForSenders: CodingRules { codingRules == .earlier ? .earlier : .stored }
+
     func noteVersion(_ version: ClusterVersion) { clusterVersion.max(version.rawValue, ordering: .relaxed) }
 
     func noteApplied(_ index: LogIndex) { applied.store(index.rawValue, ordering: .releasing) }

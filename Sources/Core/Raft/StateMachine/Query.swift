@@ -6,7 +6,7 @@
 ///     func answer(from bank: Bank) -> Int { bank.balances[account, default: 0] }
 /// }
 /// ```
-public protocol Query: Codable, Sendable {
+public protocol Query: Codable, Sendable, QueryForms {
     /// The state machine or application that answers it.
     associatedtype Machine: StateMachine
     /// What the client gets.

@@ -2,7 +2,7 @@
 ///
 /// The encoding must not depend on the process: no hash order, no addresses. Every encoding that was ever written must
 /// stay decodable, because old logs may still hold it.
-public protocol ReplicatedCommand: Sendable, IntegerVersioned {
+public protocol ReplicatedCommand: Sendable, CommandForms {
     /// Appends the encoded command to `bytes`.
     func encode(into bytes: inout [UInt8])
     /// - Throws: If the bytes are not a valid command. When this happens for a committed entry, the node stops.
@@ -22,10 +22,6 @@ public protocol ReplicatedCommand: Sendable, IntegerVersioned {
     /// ``RaftError/Code/unsupportedByMembers`` until every member can apply it.
     var requiredVersion: UInt32 { get }
 
-    /// A `requiredVersion` that is declared for the whole type counts as well.
-    @_documentation(visibility: internal)
-    static var requiredVersion: UInt32 { get }
-
     /// For the commands of this library. Leave it nil.
     @_documentation(visibility: internal)
     static var commandHooks: CommandHooks? { get }
@@ -33,10 +29,7 @@ public protocol ReplicatedCommand: Sendable, IntegerVersioned {
 
 extension ReplicatedCommand {
     public var isCertainlyDecodable: Bool { false }
-    @inlinable
-    public var requiredVersion: UInt32 { max(Self.requiredVersion, integerVersion) }
-    @_documentation(visibility: internal) @inlinable
-    public static var requiredVersion: UInt32 { 0 }
+    public var requiredVersion: UInt32 { 0 }
     @_documentation(visibility: internal)
     public static var commandHooks: CommandHooks? { nil }
 }

@@ -4,7 +4,7 @@
 /// result goes into the state. The node never calls it concurrently, so it needs no lock.
 ///
 /// One that is not `Codable` says where its state is: it conforms to ``InMemoryStateMachine``, or implements ``lastApplied``.
-public protocol StateMachine: SendableMetatype {
+public protocol StateMachine: SendableMetatype, StateMachineForms {
     associatedtype Command: ReplicatedCommand
     /// The result of a command, returned to the caller who proposed it.
     associatedtype Output: Sendable

@@ -141,8 +141,7 @@ struct BatchAdmission<Machine: ReplicatedApplication>: Sendable {
         }
         var check = Check(requiredVersion: message.requiredVersion)
         do {
-            // Its sender may have written it before the cluster's version rose.
-            let rules: CodingRules = conditions.node.gate.codingRules == .earlier ? .earlier : .stored
+            let rules = conditions.node.gate.codingRulesForSenders
             check.requiredVersion = try rules.run { try actors.requiredVersion(message) }
         } catch {
             check.refusal = CodedValue.reason(error)

@@ -1,3 +1,5 @@
+public import Raft
+
 /// Refuses the mistaken forms of the requirements of ``ReplicatedActor``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorForms: AgendaForms {

@@ -1,3 +1,5 @@
+public import Raft
+
 /// Refuses the mistaken forms of the requirements of ``ActorService``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorServiceForms {

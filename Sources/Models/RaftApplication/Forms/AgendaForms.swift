@@ -1,3 +1,5 @@
+public import Raft
+
 /// Refuses the mistaken forms of the requirements that applications and actors share. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol AgendaForms {

@@ -1,3 +1,5 @@
+public import Raft
+
 /// Refuses the mistaken forms of the requirements of ``ReplicatedApplication``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ApplicationForms: AgendaForms {

@@ -48,7 +48,9 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
     /// Decodes a command. During a rollout, the refusal of one that another host knows is not final.
     func decode(command bytes: ArraySlice<UInt8>) throws(RPCStatus) -> Machine.Command {
         do {
-            return try reading("command") { try node.codingRules.run { try Machine.Command(decoding: bytes) } }
+            return try reading("command") {
+                try node.codingRulesForSenders.run { try Machine.Command(decoding: bytes) }
+            }
         } catch {
             guard let subject = node.outlineSubject(ofCommand: bytes) else { throw error }
             throw node.refusal(ofUndecodable: subject, otherwise: error)

@@ -33,6 +33,7 @@ package protocol ServingEngine<Served>: NodeEngine {
 
 extension ServingEngine {
     var codingRules: CodingRules { raft.gate.codingRules }
+    var codingRulesForSenders: CodingRules { raft.gate.codingRulesForSenders }
 }
 
 extension StateMachine {

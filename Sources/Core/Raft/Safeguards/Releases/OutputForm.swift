@@ -22,6 +22,16 @@ enum OutputForm {
     }
 }
 
+extension OutputForm {
+    var codedTypes: [Any.Type] {
+        switch self {
+        case .builtIn: []
+        case .tagged(_, let parts): parts.sorted { $0.key < $1.key }.flatMap(\.value.codedTypes)
+        case .coded(let type): [type]
+        }
+    }
+}
+
 private protocol TaggedOutput {
     static var outputForm: OutputForm { get }
 }

@@ -224,7 +224,8 @@ package struct ReleaseOutline: @unchecked Sendable {
         }
         let findings = DecoderProbe.examine { probe in
             let search = LostProperties(programTypes: own.map { $0.value }, probe)
-            return subjects.flatMap { search.flaws(of: $0.value) }
+            let roots = subjects.flatMap { $0.key == Self.output ? OutputForm(of: $0.value).codedTypes : [$0.value] }
+            return roots.flatMap(search.flaws)
         }
         for (name, text) in findings { record.flaws[Self.lostProperty + name] = text }
     }

@@ -1,0 +1,20 @@
+/// Refuses the mistaken forms of the requirements of ``Query``. See `Undeclared`.
+@_documentation(visibility: internal)
+public protocol QueryForms {
+    associatedtype InstanceQueryName = Undeclared
+    var queryName: InstanceQueryName { get }
+    static func checkQueryName()
+}
+
+@_documentation(visibility: internal)
+extension QueryForms {
+    public var queryName: Undeclared { Undeclared() }
+
+    @available(*, unavailable, message: "declare `static let queryName`, and give no other property that name")
+    public static func checkQueryName() {}
+}
+
+@_documentation(visibility: internal)
+extension QueryForms where InstanceQueryName == Undeclared {
+    public static func checkQueryName() {}
+}
