@@ -46,7 +46,7 @@ private struct Payer: ReplicatedApplication, Codable {
 
 private struct Clerk: ReplicatedActor {
     static let kind = "clerk"
-    static let messages: [any ActorMessage<Self>.Type] = [Plan.self]
+    static let messages: [any ActorMessage<Self>.Type] = [Plan.self, Remind.self]
     typealias Timer = Int
     typealias Effect = UInt64
 
@@ -55,7 +55,13 @@ private struct Clerk: ReplicatedActor {
         func apply(to clerk: inout Clerk, in context: inout Clerk.Context) { context.setTimer(0, after: .seconds(5)) }
     }
 
+    struct Remind: ActorMessage {
+        static let name = "remind"
+        func apply(to clerk: inout Clerk, in context: inout Clerk.Context) { context.request(8) }
+    }
+
     mutating func fire(_ timer: Int, in context: inout Context) {
+        for _ in 1...2 { context.send(Remind(), to: "bob") }
         context.request(7)
         context.request(context.random.next())
     }
@@ -178,6 +184,27 @@ struct OriginsTests {
         try restored.fire(atSecond: 2000)
         #expect(Set(original.keys).intersection(restored.keys).count == 2)
         #expect(Set(original.keys).union(restored.keys).count == 6)
+    }
+
+    @Test("The messages of a timer that fires again give equal effects the same keys, and each message its own")
+    func messages() throws {
+        var original = LoneReplica(ActorGroup<Office>(), secret: 1)
+        try original.apply(.init(Clerk.Plan(), to: "a"))
+        let keys = try [original, original.restored(secret: 2)].map { replica in
+            var replica = replica
+            try replica.fire(atSecond: 2000)
+            let earlier = replica.keys
+            var previous = MessagePosition(number: 0)
+            for sent in replica.machine.context.messageStore.unlogged.records(limit: 1 << 16).flatMap(\.messages) {
+                let delivery = Delivery(
+                    route: sent.route, origin: 1, round: 0, previous: previous, entry: sent.entry,
+                    isOldest: previous.number == 0, message: sent.bytes[...])
+                _ = try replica.apply(content: .messages(replica.time, .delivery(delivery)))
+                previous = delivery.position
+            }
+            return Set(replica.keys).subtracting(earlier)
+        }
+        #expect(keys[0].count == 2 && keys[0] == keys[1])
     }
 
     @Test("Pending effects of version 7 keep their ids, and its timers get keys that differ between groups")

@@ -314,7 +314,7 @@ struct ClusterClientTests {
                 try await Task.sleep(for: .seconds(1000))
             }
         }
-        let named = try #require(stop.message.firstMatch(of: /entry (\d+)@(\d+): timer (\w+) \("bad"\)/))
+        let named = try #require(stop.message.firstMatch(of: /entry (\d+)@(\d+): timer (\w+) .* has thrown/))
         let (entry, bad) = (LogID(term: Term(UInt64(named.2)!), index: LogIndex(UInt64(named.1)!)), String(named.3))
         try await run(skipping: [entry]) { node in
             async let _ = node.performEffects { name, _ in if name == "last" { throw Unexpected("no route") } }

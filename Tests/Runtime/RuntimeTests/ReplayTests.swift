@@ -14,6 +14,16 @@ private struct Doubling: StateMachine, Codable {
     }
 }
 
+private struct Noted: StateMachine, Codable {
+    var total = 0
+    var note: String?
+    mutating func apply(_ command: Counter.Add, at id: LogID) -> Int {
+        total += command.amount
+        note = "used"
+        return total
+    }
+}
+
 private struct Labelled: StateMachine, Codable {
     var total = 0
     var label = "none"
@@ -189,12 +199,12 @@ struct ReplayTests {
         #expect(try await add(Origin(), version: 2) == 1)
     }
 
-    @Test("Neither a new field nor a damaged mark keeps a node from starting")
+    @Test("Neither a new optional field nor a damaged mark keeps a node from starting")
     func noAlarm() async throws {
         try await add(Counter(), snapshots: true)
-        #expect(try await add(Labelled(), version: 2) == 2 && !hasWarned("another state"))
+        #expect(try await add(Noted(), version: 2) == 2 && !hasWarned("another state"))
         try Data(contentsOf: URL(filePath: mark)).dropLast().write(to: URL(filePath: mark))
-        #expect(try await add(Labelled(), version: 2) == 3 && hasWarned("cannot check"))
+        #expect(try await add(Noted(), version: 2) == 3 && hasWarned("cannot check"))
     }
 
     @Test(

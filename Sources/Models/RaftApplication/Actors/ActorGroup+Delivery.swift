@@ -34,13 +34,15 @@ extension ActorGroup {
         }
         let handler = try kind.handler(named: message.name)
         context.sender = message.sender
+        context.origins.beginReceiving(message)
         let reply = try tables[kind.position].apply(
             try message.decoded(for: handler), by: handler, to: id, in: &context)
         context.sender = nil
         guard message.wantsReply else { return }
-        let answer = AddressedMessage(
+        var answer = AddressedMessage(
             purpose: .reply, sender: message.receiver, receiver: message.sender,
             name: String(decoding: message.note, as: UTF8.self), body: message.body, note: reply.stableBytes[...])
+        answer.origin = context.origins.origin(of: answer)
         context.messageStore.enqueue(answer, on: route, in: stamp)
     }
 }

@@ -158,7 +158,8 @@ extension ActorTable {
         }
         let (stamp, version) = (outer.stamp, outer.version)
         for outgoing in requests.messages {
-            let message = outgoing.message
+            var message = outgoing.message
+            message.origin = outer.origins.origin(of: message)
             let receiver = outgoing.fault == nil ? message.receiver : message.sender
             let route = MessageRoute(from: message.sender, to: receiver, groupCount: Service.groupCount)
             if let fault = outgoing.fault {

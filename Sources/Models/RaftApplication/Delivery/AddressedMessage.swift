@@ -3,7 +3,8 @@ internal import Raft
 /// A message from one actor to another, as outboxes and entries hold it.
 ///
 ///     u8 (1 message, 2 reply, 3 returned) · u32 version · texts: kind and id of the sender and of the receiver, and
-///     the name · u32 length and `note` · CBOR of the message · a `MessageHistory`, if the first byte has bit 128
+///     the name · u64 `origin`, if the first byte has bit 64 · u32 length and `note` · CBOR of the message ·
+///     a `MessageHistory`, if the first byte has bit 128
 struct AddressedMessage: Sendable {
     enum Purpose: UInt8 {
         case message = 1
@@ -23,6 +24,11 @@ struct AddressedMessage: Sendable {
     /// the reason.
     var note: ArraySlice<UInt8> = []
     var history = MessageHistory()
+    /// The cause of the receiver's effects: see ``Origins``. 0 below cluster version 8, and for a returned message.
+    var origin: UInt64 = 0
+
+    private static let originFlag: UInt8 = 0x40
+    private static let flags = originFlag | MessageHistory.flag
 
     /// Stands for its sender and its receiver. If two pairs have the same number, they only share their order.
     var pair: UInt64 { StableHash.mix(sender.stableHash, receiver.stableHash) }
@@ -96,17 +102,19 @@ struct AddressedMessage: Sendable {
     }
 
     static func isReturned(_ encoded: [UInt8]) -> Bool {
-        encoded.first.map { $0 & ~MessageHistory.flag } == Purpose.returned.rawValue
+        encoded.first.map { $0 & ~flags } == Purpose.returned.rawValue
     }
 
     var encoded: [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(64 + body.count + note.count)
-        bytes.append(history.isEmpty ? purpose.rawValue : purpose.rawValue | MessageHistory.flag)
+        bytes.append(
+            purpose.rawValue | (history.isEmpty ? 0 : MessageHistory.flag) | (origin == 0 ? 0 : Self.originFlag))
         bytes.put(requiredVersion)
         bytes.put(sender)
         bytes.put(receiver)
         bytes.put(short: name)
+        if origin != 0 { bytes.put(origin) }
         bytes.put(UInt32(truncatingIfNeeded: note.count))
         bytes += note
         bytes += body
@@ -130,7 +138,7 @@ extension AddressedMessage {
     init(decoding bytes: ArraySlice<UInt8>) throws(RaftError) {
         var rest = ByteReader(bytes, of: "message between actors")
         let number = try rest.take(UInt8.self)
-        guard let purpose = Purpose(rawValue: number & ~MessageHistory.flag) else {
+        guard let purpose = Purpose(rawValue: number & ~Self.flags) else {
             throw RaftError(.corrupt, "kind \(number) of messages between actors needs a later release")
         }
         self.purpose = purpose
@@ -138,6 +146,7 @@ extension AddressedMessage {
         sender = ActorAddress(kind: try rest.takeShortText(), id: try rest.takeShortText())
         receiver = ActorAddress(kind: try rest.takeShortText(), id: try rest.takeShortText())
         name = try rest.takeShortText()
+        if number & Self.originFlag != 0 { origin = try rest.take(UInt64.self) }
         note = try rest.take(count: Int(try rest.take(UInt32.self)))
         body = rest.rest
         if number & MessageHistory.flag != 0 { history = try MessageHistory.take(from: &body) }

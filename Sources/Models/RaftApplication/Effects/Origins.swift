@@ -9,6 +9,7 @@ internal import Raft
 /// - A timer: its value, the id of the group, and its *origin*, a random number that it got when it was set. A backup has all
 ///   three, so the timer is the same cause when it fires again.
 /// - The key of an effect that is given up.
+/// - The origin of a message between actors, which follows from its own cause, its two actors, and its number among theirs.
 ///
 /// The origin of a timer that another one sets follows from that one and from the wanted time. So a schedule of fixed dates
 /// repeats its keys after a restore, and a schedule that counts from the current time gets new ones.
@@ -20,16 +21,17 @@ struct Origins: Sendable {
     /// That of the current entry; nil if it has none, and its effects get no keys.
     private(set) var seed: SecretKey?
     private var firing: (timer: any Encodable & Sendable, origin: UInt64)?
-    private var givenUp: EffectID.Key?
+    /// Stands for an effect that is given up, or for a message.
+    private var inherited: SecretKey?
     /// Computed only for a timer that requests or sets something.
     private var timerDigest: UInt64?
-    /// By the digest of the value.
+    /// By the digest of an effect, or the ``AddressedMessage/pair`` of a message.
     private var requestCounts: [UInt64: UInt64] = [:]
 
     mutating func beginEntry(seed: SecretKey?) {
         self.seed = seed
         if groupID == nil { groupID = seed?.number(for: .groupID) }
-        givenUp = nil
+        inherited = nil
         if firing != nil { firing = nil }
         forgetRequests()
     }
@@ -41,14 +43,17 @@ struct Origins: Sendable {
     }
 
     /// The effect is the cause for the rest of the entry.
-    mutating func beginGivingUp(_ id: EffectID) { givenUp = id.key }
+    mutating func beginGivingUp(_ id: EffectID) { inherited = id.key.map { SecretKey(low: $0.low, high: $0.high) } }
+
+    /// The message is the cause for the rest of the entry.
+    mutating func beginReceiving(_ message: AddressedMessage) {
+        if message.origin != 0 { inherited = SecretKey(low: message.origin, high: message.pair) }
+    }
 
     mutating func key(of effect: some Encodable) -> EffectID.Key? {
         guard let (secret, cause) = cause() else { return nil }
         let digest = CodedValue.digest(of: effect)
-        let count = requestCounts[digest] ?? 0
-        requestCounts[digest] = count + 1
-        let bits = secret.key(for: .effectKey, cause, digest, count)
+        let bits = secret.key(for: .effectKey, cause, digest, count(digest))
         return EffectID.Key(high: bits.high, low: bits.low)
     }
 
@@ -58,9 +63,22 @@ struct Origins: Sendable {
         return max(secret.number(for: .timerOrigin, cause, UInt64(bitPattern: time.nanoseconds)), 1)
     }
 
+    /// - Returns: 0 only if the entry has no seed.
+    mutating func origin(of message: AddressedMessage) -> UInt64 {
+        guard let (secret, cause) = cause() else { return 0 }
+        let pair = message.pair
+        return max(secret.hash(SeedUse.messageOrigin.rawValue, cause, pair, count(pair)), 1)
+    }
+
+    /// Returns the number of equal requests before this one.
+    private mutating func count(_ request: UInt64) -> UInt64 {
+        defer { requestCounts[request, default: 0] += 1 }
+        return requestCounts[request] ?? 0
+    }
+
     private mutating func cause() -> (secret: SecretKey, timerDigest: UInt64)? {
         guard let seed, let groupID else { return nil }
-        if let givenUp { return (SecretKey(low: givenUp.low, high: givenUp.high), 0) }
+        if let inherited { return (inherited, 0) }
         guard let (timer, origin) = firing else { return (seed, 0) }
         let value: any Encodable = timer
         let digest = timerDigest ?? CodedValue.digest(of: value)

@@ -38,6 +38,7 @@ enum SeedUse: UInt64 {
     case timerOrigin = 3
     case groupID = 4
     case actorSeed = 5
+    case messageOrigin = 6
 }
 
 extension SecretKey {
