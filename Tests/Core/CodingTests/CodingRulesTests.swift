@@ -145,7 +145,8 @@ struct CodingRulesTests {
             let node = try RaftNode(
                 configuration: configuration, machine: Sheet(), store: store,
                 transport: LocalNetwork().transport(for: 1, on: loop), loops: loops,
-                bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: snapshots)
+                bootstrap: ClusterConfiguration(voters: [.init(id: 1, address: "local:1")]), snapshots: snapshots,
+                peers: MemoryPeerMemory())
             try settle { node.start(completion: $0) }
             try body(node)
             try settle { node.stop(completion: $0) }

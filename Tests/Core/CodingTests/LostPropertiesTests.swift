@@ -48,7 +48,7 @@ struct LostPropertiesTests {
             case none
             case open(lines: [Line], number: Int)
         }
-        struct Till: StateMachine {
+        struct Till: InMemoryStateMachine {
             struct Command: ReplicatedCommand, Codable { var line: Line }
             func apply(_ command: Command, at id: LogID) {}
         }

@@ -224,7 +224,8 @@ struct MessageBatchTests {
         HostedCommand(.command(command, .unstamped, caller: nil), requiredVersion: 0).encode(into: &payload)
         let request = ForwardRequest(
             sender: 2, id: 1, kind: .command, onlyInTerm: nil, timeout: nil, caller: nil, payload: payload)
-        let writes = ForwardedWrites<HostedApplication<ActorGroup<Inboxes>>>(node.raft.settings, traps: nil)
+        let writes = ForwardedWrites<HostedApplication<ActorGroup<Inboxes>>>(
+            node.raft.settings, traps: nil, gate: node.raft.gate)
         do {
             try writes.check(request, at: 0, from: .voter)
             return nil

@@ -18,7 +18,7 @@ struct ForwardedWritesTests {
     private typealias Results = Locked<[Result<[UInt8], RaftError>]>
 
     private func writes<Machine: StateMachine>(of _: Machine.Type) -> ForwardedWrites<Machine> {
-        ForwardedWrites(Configuration(id: 1), traps: nil)
+        ForwardedWrites(Configuration(id: 1), traps: nil, gate: ServingGate(of: 1))
     }
 
     private func request(_ kind: ForwardRequest.Kind, _ payload: [UInt8]) -> ForwardRequest {

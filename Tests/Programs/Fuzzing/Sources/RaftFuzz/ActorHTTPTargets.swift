@@ -55,8 +55,7 @@ enum ActorHTTPTargets {
         }
     }
 
-    private static let table = JSONCallTable(
-        Shop.self, groups: [], logger: Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() })
+    private static let table = JSONCallTable(Shop.self, groups: [])
 
     private static func seeds() -> [[UInt8]] {
         let rest = "HTTP/1.1\r\nContent-Type: application/json\r\n"
