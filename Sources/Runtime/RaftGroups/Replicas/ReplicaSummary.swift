@@ -22,6 +22,7 @@ struct ReplicaSummary {
     var isFull = false
     /// See ``NodeStatus/closure``.
     var closure: String?
+    var differsOnPurpose = false
     var hasWriteStop = false
 
     init() {}
@@ -36,6 +37,7 @@ struct ReplicaSummary {
         isJoint = status.configuration?.isJoint == true
         isFull = status.logShortage != nil
         closure = status.closure
+        differsOnPurpose = status.difference?.isIntended == true
         hasWriteStop = status.currentWriteStop != nil
         isRecovered = status.configuration?.followsRecovery(at: status.last) == true
         applied = status.lastApplied

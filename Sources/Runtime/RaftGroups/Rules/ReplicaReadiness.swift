@@ -78,7 +78,7 @@ struct ReplicaReadiness {
         if summary.isFull { return .other("its disk is full") }
         if let closure = summary.closure {
             isCaughtUp = false
-            return .other(closure)
+            return summary.differsOnPurpose ? nil : .other(closure)
         }
         if hasReceivedSnapshot { isCaughtUp = false }
         hasReceivedSnapshot = false

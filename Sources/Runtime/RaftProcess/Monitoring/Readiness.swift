@@ -5,6 +5,8 @@ internal import RaftProtocol
 package enum HealthObservation: Sendable {
     /// The process serves nothing, for this reason.
     case unavailable(String)
+    /// The node's release changes results, so it serves nothing until the rollout ends. ``StopRules`` count its vote.
+    case closedOnPurpose(String)
     /// The result of a linearizable read at a single node, and its status afterwards.
     case node(readFailure: RaftError?, NodeStatus)
     /// Why a host as a whole makes no progress, its groups that apply nothing, and why it lacks a replica or a vote.
@@ -43,6 +45,7 @@ package struct ReadinessRules {
     package mutating func judge(_ observation: HealthObservation) -> Readiness {
         switch observation {
         case .unavailable(let reason): return Readiness(unavailable: reason)
+        case .closedOnPurpose(let reason): return Readiness(serving: reason, ready: nil)
         case .node(let failure, let status):
             let serving = refusal(readFailure: failure, leader: status.leader, isRemoved: status.isRemoved)
             let shortage = status.logShortage.map { "its disk is full: \($0.message)" }

@@ -38,6 +38,8 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
             return report(
                 status.leader == nil ? RaftError(.notLeader, status.noLeaderReason ?? "there is no leader") : nil)
         }
+        let closure = node.withStatus { $0.difference?.isIntended == true && $0.leader != nil ? $0.closure : nil }
+        if let closure { return done(.closedOnPurpose(closure)) }
         node.readState(.linearizable, timeout: Self.patience) { _ in
             report(nil)
         } failure: { error in

@@ -7,7 +7,7 @@ struct Health: ParsableCommand {
             Asks at the socket that --health names. A node or a host is ready once it holds all its data and votes, so that the \
             next member may be stopped. It is not ready while it starts, catches up, waits for its vote, hears no leader, \
             has a full disk, or follows with a broken link that keeps another node from stopping. Nor is it ready while its \
-            state differs. A stop of writes is named on standard error, and changes no answer, so that a corrected build can be \
+            state differs, unless its release has declared that. A stop of writes is named on standard error, and changes no answer, so that a corrected build can be \
             rolled out.
 
             Exit codes:

@@ -17,6 +17,13 @@ struct ReadinessTests {
         #expect(rules.refusal(readFailure: late, leader: leader) == "too late")
     }
 
+    @Test("A member that is closed on purpose lets the rollout go on, and gets no clients")
+    func intendedDifference() {
+        var rules = ReadinessRules()
+        let readiness = rules.judge(.closedOnPurpose("it differs"))
+        #expect(readiness.ready == nil && readiness.serving == "it differs")
+    }
+
     @Test("Without a leader, a member serves on if it has since its start, because no other one could do more")
     func withoutLeader() {
         var rules = ReadinessRules()

@@ -71,8 +71,10 @@ extension LeaderRules {
             return (!peer.facts.hasAnsweredHeartbeat || report.build == state.build)
                 && report.difference?.isFromOtherBuild != true
         }
+        // After a declared change, the members have each applied another number of entries with the new code.
+        let isFaulty = isOneBuild && !state.settings.acceptsChangedReplay
         return WriteStop(
-            end: .otherBuild(than: isOneBuild ? state.build : nil), cause: "node \(closed.peer) \(difference.text)")
+            end: .otherBuild(than: isFaulty ? state.build : nil), cause: "node \(closed.peer) \(difference.text)")
     }
 
     /// Whether the members that match, and have applied an entry, are as many as a commit needs.

@@ -6,7 +6,7 @@ package struct StateDifference: Hashable, Sendable {
     package let text: String
     /// Whether another build has given one of the two answers.
     package var isFromOtherBuild = false
-    /// Whether the member's release has declared a change: see ``Configuration/acceptsChangedReplay``.
+    /// Whether it differs from another build, and its release has declared a change: see ``Configuration/acceptsChangedReplay``.
     package var isIntended = false
     /// Whether a start could not find it again, so that it is recorded on disk.
     var outlastsRestart = false
@@ -24,8 +24,9 @@ package struct StateDifference: Hashable, Sendable {
     /// Why a member serves nothing, with the ways on.
     func reason(of member: NodeID) -> String {
         guard isRepairable else { return "it \(text). \(Self.waysWithoutSnapshots)" }
+        let rollout = isIntended ? " Its release sets acceptsChangedReplay, so update the other members." : ""
         return
-            "it \(text), and waits for the state of a member that matches. If no voter does, start the missing member or the build that has answered, or give up the answers that differ with `raft held accept \(member)`"
+            "it \(text), and waits for the state of a member that matches.\(rollout) If no voter does, start the missing member or the build that has answered, or give up the answers that differ with `raft held accept \(member)`"
     }
 }
 
@@ -36,7 +37,7 @@ extension NodeState {
     mutating func close(for found: StateDifference, _ effects: inout Effects) {
         var found = found
         found.isRepairable = snapshots.isEnabled
-        found.isIntended = settings.acceptsChangedReplay
+        found.isIntended = settings.acceptsChangedReplay && found.isFromOtherBuild
         difference = found
         let advice =
             settings.environment.trustsMajority
