@@ -186,6 +186,18 @@ struct OriginsTests {
         #expect(Set(original.keys).union(restored.keys).count == 6)
     }
 
+    @Test("An actor's timer is the same cause, whichever entry has created the actor")
+    func births() {
+        let keys = [5, 9].map { (birth: UInt64) in
+            var origins = Origins()
+            origins.beginEntry(seed: SecretKey(low: 1, high: 2))
+            origins.beginFiring(
+                ActorGroup<Office>.Timer(kind: "clerk", id: ActorID("a"), birth: birth, value: 0), of: 7)
+            return origins.key(of: 1)
+        }
+        #expect(keys[0] != nil && keys[0] == keys[1])
+    }
+
     @Test("The messages of a timer that fires again give equal effects the same keys, and each message its own")
     func messages() throws {
         var original = LoneReplica(ActorGroup<Office>(), secret: 1)

@@ -66,7 +66,10 @@ extension ActorReport {
                 due: $0.isHeld ? nil : LeaderTime(nanoseconds: $0.due).sinceEpoch.components.seconds)
         }
         let pending = context.effects.records.filter { $0.effect.kind == kind && ActorID($0.effect.id) == id }
-            .map { (id: EffectID(index: LogIndex($0.index), number: $0.number), value: $0.effect.value) }
+            .map { record in
+                let place = EffectID(index: LogIndex(record.index), number: record.number)
+                return (id: context.effects.slot(place)?.id ?? place, value: record.effect.value)
+            }
         let ordered = pending.filter { failures[$0.id] != nil } + pending.filter { failures[$0.id] == nil }
         effects = ordered.prefix(Self.maximumItemCount).map {
             Effect(

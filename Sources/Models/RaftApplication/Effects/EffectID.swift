@@ -2,8 +2,9 @@ public import Raft
 
 /// Names one effect in all its attempts, on every leader. Give its text to the receiver, so that it can ignore a repetition.
 ///
-/// The text is a UUID that no other effect has, in any group or cluster. A timer that fires again after a restore or a recovery
-/// gives an equal effect the same text. An effect that was requested below cluster version 8 has the text `index.number`.
+/// The text is a UUID that no other effect has, in any group or cluster. After a restore or a recovery, a timer of the old state
+/// gives an equal effect the same text, and so do its messages and the timers that it sets for the same times.
+/// An effect that was requested below cluster version 8 has the text `index.number`.
 public struct EffectID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The entry that has asked for the effect.
     public let index: LogIndex

@@ -9,7 +9,7 @@ internal import Raft
 /// - A timer: its value, the id of the group, and its *origin*, a random number that it got when it was set. A backup has all
 ///   three, so the timer is the same cause when it fires again.
 /// - The key of an effect that is given up.
-/// - The origin of a message between actors, which follows from its own cause, its two actors, and its number among theirs.
+/// - The origin of a message between actors, which follows from its own cause, its two actors and its value in the same way.
 ///
 /// The origin of a timer that another one sets follows from that one and from the wanted time. So a schedule of fixed dates
 /// repeats its keys after a restore, and a schedule that counts from the current time gets new ones.
@@ -25,7 +25,7 @@ struct Origins: Sendable {
     private var inherited: SecretKey?
     /// Computed only for a timer that requests or sets something.
     private var timerDigest: UInt64?
-    /// By the digest of an effect, or the ``AddressedMessage/pair`` of a message.
+    /// By the digest of an effect or a message.
     private var requestCounts: [UInt64: UInt64] = [:]
 
     mutating func beginEntry(seed: SecretKey?) {
@@ -66,8 +66,9 @@ struct Origins: Sendable {
     /// - Returns: 0 only if the entry has no seed.
     mutating func origin(of message: AddressedMessage) -> UInt64 {
         guard let (secret, cause) = cause() else { return 0 }
-        let pair = message.pair
-        return max(secret.hash(SeedUse.messageOrigin.rawValue, cause, pair, count(pair)), 1)
+        let contents = StableHash.mix(StableHash.fnv(message.name.utf8), StableHash.fnv(message.body))
+        let digest = StableHash.mix(message.pair, contents)
+        return max(secret.hash(SeedUse.messageOrigin.rawValue, cause, digest, count(digest)), 1)
     }
 
     /// Returns the number of equal requests before this one.
@@ -80,7 +81,7 @@ struct Origins: Sendable {
         guard let seed, let groupID else { return nil }
         if let inherited { return (inherited, 0) }
         guard let (timer, origin) = firing else { return (seed, 0) }
-        let value: any Encodable = timer
+        let value: any Encodable = (timer as? any PlacedTimer)?.withoutPlace ?? timer
         let digest = timerDigest ?? CodedValue.digest(of: value)
         timerDigest = digest
         return (SecretKey(low: groupID, high: origin), digest)
@@ -90,4 +91,14 @@ struct Origins: Sendable {
         timerDigest = nil
         if !requestCounts.isEmpty { requestCounts = [:] }
     }
+}
+
+/// A timer that holds an index of the log, which may be another one after a restore.
+protocol PlacedTimer {
+    var withoutPlace: any Encodable & Sendable { get }
+}
+
+extension ActorGroup.Timer: PlacedTimer {
+    /// Its origin tells two actors with one id apart.
+    var withoutPlace: any Encodable & Sendable { Self(kind: kind, id: id, birth: 0, value: value) }
 }
