@@ -161,6 +161,10 @@ struct WriteQueue {
             return nil
         }
         close(write)
+        if error.code == .leaderChanged, write.isInDoubt {
+            return RaftError(
+                .outcomeUnknown, "the term of the command ended before its result was known", outcome: .unknown)
+        }
         guard isTemporary || error.code == .sessionExpired, !write.isInDoubt else { return error }
         waiting.prepend(write)
         return nil

@@ -38,6 +38,17 @@ struct WriteQueueTests {
             })
     }
 
+    @Test("A write whose term has ended says that nothing has happened only if no attempt is in doubt")
+    func endedTerm() {
+        var (queue, writes) = queue(of: 2)
+        let ended = RaftError(.leaderChanged, "another term")
+        _ = queue.takeReady(inSessions: true, now: .zero)
+        #expect(queue.note(ended, of: writes[0], isTemporary: false)?.code == .leaderChanged)
+        #expect(queue.note(Self.lost, of: writes[1], isTemporary: true) == nil)
+        _ = queue.takeReady(inSessions: true, now: .zero)
+        #expect(queue.note(ended, of: writes[1], isTemporary: false)?.code == .outcomeUnknown)
+    }
+
     @Test("A command that is overtaken by many others still has room in its session")
     func overtaken() throws {
         var (queue, writes) = queue(of: 1000)
