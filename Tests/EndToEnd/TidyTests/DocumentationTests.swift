@@ -76,7 +76,10 @@ struct DocumentationTests {
     /// A declaration directly below a documented one shares its comment, and an initialiser that only takes the type's
     /// own properties needs none.
     static func undocumented(in file: SourceFile) -> [(number: Int, name: String)] {
-        guard file.lines.contains(where: { $0.contains("public ") }) else { return [] }
+        // No program uses the protocols of forms, and the manual hides them.
+        guard file.lines.contains(where: { $0.contains("public ") }), !file.path.hasSuffix("Forms.swift") else {
+            return []
+        }
         let properties = Set(
             file.lines.filter { $0.contains("var ") || $0.contains("let ") }
                 .flatMap { $0.matches(of: /\b(?:var|let) (\w+)/).map { String($0.1) } })

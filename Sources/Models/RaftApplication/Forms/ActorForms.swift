@@ -3,27 +3,29 @@ public import Raft
 /// Refuses the mistaken forms of the requirements of ``ReplicatedActor``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorForms: AgendaForms {
-    associatedtype StaticQueries = Undeclared
-    static var queries: StaticQueries { get }
+    associatedtype FormOfStaticQueries = Undeclared
+    static var queries: FormOfStaticQueries { get }
     static func checkQueries()
 
-    associatedtype GaveUpEffect = Undeclared
-    associatedtype GaveUpContext = Undeclared
-    associatedtype GaveUpError: Error = Never
-    mutating func gaveUp(on effect: GaveUpEffect, reason: String, in context: inout GaveUpContext) throws(GaveUpError)
+    associatedtype FormOfGaveUpEffect = Undeclared
+    associatedtype FormOfGaveUpContext = Undeclared
+    associatedtype FormOfGaveUpError: Error = Never
+    mutating func gaveUp(on effect: FormOfGaveUpEffect, reason: String, in context: inout FormOfGaveUpContext)
+        throws(FormOfGaveUpError)
     /// The form of an application.
-    associatedtype OtherGaveUpEffect = Undeclared
-    associatedtype OtherGaveUpContext = Undeclared
+    associatedtype FormOfOtherGaveUpEffect = Undeclared
+    associatedtype FormOfOtherGaveUpContext = Undeclared
     mutating func gaveUp(
-        on effect: OtherGaveUpEffect, id: EffectID, reason: String, in context: inout OtherGaveUpContext) throws
+        on effect: FormOfOtherGaveUpEffect, id: EffectID, reason: String, in context: inout FormOfOtherGaveUpContext)
+        throws
     static func checkGaveUp()
 
-    associatedtype UndeliveredContext = Undeclared
-    associatedtype UndeliveredError: Error = Never
-    mutating func undelivered(_ message: UndeliveredMessage, in context: inout UndeliveredContext)
-        throws(UndeliveredError)
-    associatedtype ShortUndelivered = Undeclared
-    mutating func undelivered(_ message: UndeliveredMessage) throws -> ShortUndelivered
+    associatedtype FormOfUndeliveredContext = Undeclared
+    associatedtype FormOfUndeliveredError: Error = Never
+    mutating func undelivered(_ message: UndeliveredMessage, in context: inout FormOfUndeliveredContext)
+        throws(FormOfUndeliveredError)
+    associatedtype FormOfShortUndelivered = Undeclared
+    mutating func undelivered(_ message: UndeliveredMessage) throws -> FormOfShortUndelivered
     static func checkUndelivered()
 }
 
@@ -51,17 +53,20 @@ extension ActorForms {
 }
 
 @_documentation(visibility: internal)
-extension ReplicatedActor where StaticQueries == [any ActorQuery<Self>.Type] {
+extension ReplicatedActor where FormOfStaticQueries == [any ActorQuery<Self>.Type] {
     public static func checkQueries() {}
 }
 
 @_documentation(visibility: internal)
 extension ReplicatedActor
-where GaveUpEffect == Effect, GaveUpError == Never, OtherGaveUpEffect == Undeclared, ShortGaveUpEffect == Undeclared {
+where
+    FormOfGaveUpEffect == Effect, FormOfGaveUpError == Never, FormOfOtherGaveUpEffect == Undeclared,
+    FormOfShortGaveUpEffect == Undeclared
+{
     public static func checkGaveUp() {}
 }
 
 @_documentation(visibility: internal)
-extension ActorForms where UndeliveredError == Never, ShortUndelivered == Undeclared {
+extension ActorForms where FormOfUndeliveredError == Never, FormOfShortUndelivered == Undeclared {
     public static func checkUndelivered() {}
 }

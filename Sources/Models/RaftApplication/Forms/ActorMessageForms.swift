@@ -3,10 +3,10 @@ public import Raft
 /// Refuses the mistaken forms of the requirements of ``ActorMessage``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorMessageForms: CommandForms {
-    associatedtype StaticIsOpenToClients = Bool
-    static var isOpenToClients: StaticIsOpenToClients { get }
-    associatedtype InstanceIsOpenToClients = Undeclared
-    var isOpenToClients: InstanceIsOpenToClients { get }
+    associatedtype FormOfStaticIsOpenToClients = Bool
+    static var isOpenToClients: FormOfStaticIsOpenToClients { get }
+    associatedtype FormOfInstanceIsOpenToClients = Undeclared
+    var isOpenToClients: FormOfInstanceIsOpenToClients { get }
     static func checkIsOpenToClients()
 }
 
@@ -21,6 +21,6 @@ extension ActorMessageForms {
 }
 
 @_documentation(visibility: internal)
-extension ActorMessageForms where StaticIsOpenToClients == Bool, InstanceIsOpenToClients == Undeclared {
+extension ActorMessageForms where FormOfStaticIsOpenToClients == Bool, FormOfInstanceIsOpenToClients == Undeclared {
     public static func checkIsOpenToClients() {}
 }

@@ -3,28 +3,28 @@ public import Raft
 /// Refuses the mistaken forms of the requirements of ``ActorService``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorServiceForms {
-    associatedtype StaticVersion = UInt32
-    static var version: StaticVersion { get }
-    associatedtype InstanceVersion = Undeclared
-    var version: InstanceVersion { get }
+    associatedtype FormOfStaticVersion = UInt32
+    static var version: FormOfStaticVersion { get }
+    associatedtype FormOfInstanceVersion = Undeclared
+    var version: FormOfInstanceVersion { get }
     static func checkVersion()
 
-    associatedtype StaticGroupCount = Int
-    static var groupCount: StaticGroupCount { get }
-    associatedtype InstanceGroupCount = Undeclared
-    var groupCount: InstanceGroupCount { get }
+    associatedtype FormOfStaticGroupCount = Int
+    static var groupCount: FormOfStaticGroupCount { get }
+    associatedtype FormOfInstanceGroupCount = Undeclared
+    var groupCount: FormOfInstanceGroupCount { get }
     static func checkGroupCount()
 
-    associatedtype StaticReplicaCount = Int
-    static var replicaCount: StaticReplicaCount { get }
-    associatedtype InstanceReplicaCount = Undeclared
-    var replicaCount: InstanceReplicaCount { get }
+    associatedtype FormOfStaticReplicaCount = Int
+    static var replicaCount: FormOfStaticReplicaCount { get }
+    associatedtype FormOfInstanceReplicaCount = Undeclared
+    var replicaCount: FormOfInstanceReplicaCount { get }
     static func checkReplicaCount()
 
-    associatedtype StaticKeyLifetime = Duration
-    static var keyLifetime: StaticKeyLifetime { get }
-    associatedtype InstanceKeyLifetime = Undeclared
-    var keyLifetime: InstanceKeyLifetime { get }
+    associatedtype FormOfStaticKeyLifetime = Duration
+    static var keyLifetime: FormOfStaticKeyLifetime { get }
+    associatedtype FormOfInstanceKeyLifetime = Undeclared
+    var keyLifetime: FormOfInstanceKeyLifetime { get }
     static func checkKeyLifetime()
 }
 
@@ -51,21 +51,21 @@ extension ActorServiceForms {
 }
 
 @_documentation(visibility: internal)
-extension ActorServiceForms where StaticVersion == UInt32, InstanceVersion == Undeclared {
+extension ActorServiceForms where FormOfStaticVersion == UInt32, FormOfInstanceVersion == Undeclared {
     public static func checkVersion() {}
 }
 
 @_documentation(visibility: internal)
-extension ActorServiceForms where StaticGroupCount == Int, InstanceGroupCount == Undeclared {
+extension ActorServiceForms where FormOfStaticGroupCount == Int, FormOfInstanceGroupCount == Undeclared {
     public static func checkGroupCount() {}
 }
 
 @_documentation(visibility: internal)
-extension ActorServiceForms where StaticReplicaCount == Int, InstanceReplicaCount == Undeclared {
+extension ActorServiceForms where FormOfStaticReplicaCount == Int, FormOfInstanceReplicaCount == Undeclared {
     public static func checkReplicaCount() {}
 }
 
 @_documentation(visibility: internal)
-extension ActorServiceForms where StaticKeyLifetime == Duration, InstanceKeyLifetime == Undeclared {
+extension ActorServiceForms where FormOfStaticKeyLifetime == Duration, FormOfInstanceKeyLifetime == Undeclared {
     public static func checkKeyLifetime() {}
 }

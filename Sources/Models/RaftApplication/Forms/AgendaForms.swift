@@ -3,24 +3,24 @@ public import Raft
 /// Refuses the mistaken forms of the requirements that applications and actors share. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol AgendaForms {
-    associatedtype StaticMigrations = [StateMigration<Self>]
-    static var migrations: StaticMigrations { get }
-    associatedtype InstanceMigrations: Collection = EmptyCollection<StateMigration<Self>>
-    where InstanceMigrations.Element == StateMigration<Self>
-    var migrations: InstanceMigrations { get }
+    associatedtype FormOfStaticMigrations = [StateMigration<Self>]
+    static var migrations: FormOfStaticMigrations { get }
+    associatedtype FormOfInstanceMigrations: Collection = EmptyCollection<StateMigration<Self>>
+    where FormOfInstanceMigrations.Element == StateMigration<Self>
+    var migrations: FormOfInstanceMigrations { get }
     static func checkMigrations()
 
-    associatedtype InstanceLimitsEffect = Undeclared
-    func limits(of effect: InstanceLimitsEffect) -> EffectLimits
-    associatedtype LimitsEffect = Undeclared
-    associatedtype LimitsResult = EffectLimits
-    associatedtype LimitsError: Error = Never
-    static func limits(of effect: LimitsEffect) throws(LimitsError) -> LimitsResult
+    associatedtype FormOfInstanceLimitsEffect = Undeclared
+    func limits(of effect: FormOfInstanceLimitsEffect) -> EffectLimits
+    associatedtype FormOfLimitsEffect = Undeclared
+    associatedtype FormOfLimitsResult = EffectLimits
+    associatedtype FormOfLimitsError: Error = Never
+    static func limits(of effect: FormOfLimitsEffect) throws(FormOfLimitsError) -> FormOfLimitsResult
     static func checkLimits()
 
     /// Without the context. The refining protocols check it.
-    associatedtype ShortGaveUpEffect = Undeclared
-    mutating func gaveUp(on effect: ShortGaveUpEffect, reason: String) throws
+    associatedtype FormOfShortGaveUpEffect = Undeclared
+    mutating func gaveUp(on effect: FormOfShortGaveUpEffect, reason: String) throws
 }
 
 @_documentation(visibility: internal)
@@ -41,11 +41,14 @@ extension AgendaForms {
 
 @_documentation(visibility: internal)
 extension AgendaForms
-where StaticMigrations == [StateMigration<Self>], InstanceMigrations == EmptyCollection<StateMigration<Self>> {
+where
+    FormOfStaticMigrations == [StateMigration<Self>], FormOfInstanceMigrations == EmptyCollection<StateMigration<Self>>
+{
     public static func checkMigrations() {}
 }
 
 @_documentation(visibility: internal)
-extension AgendaForms where InstanceLimitsEffect == Undeclared, LimitsResult == EffectLimits, LimitsError == Never {
+extension AgendaForms
+where FormOfInstanceLimitsEffect == Undeclared, FormOfLimitsResult == EffectLimits, FormOfLimitsError == Never {
     public static func checkLimits() {}
 }

@@ -3,19 +3,21 @@ public import Raft
 /// Refuses the mistaken forms of the requirements of ``ReplicatedApplication``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ApplicationForms: AgendaForms {
-    associatedtype StaticFirstVersion = UInt32
-    static var firstVersion: StaticFirstVersion { get }
-    associatedtype InstanceFirstVersion = Undeclared
-    var firstVersion: InstanceFirstVersion { get }
+    associatedtype FormOfStaticFirstVersion = UInt32
+    static var firstVersion: FormOfStaticFirstVersion { get }
+    associatedtype FormOfInstanceFirstVersion = Undeclared
+    var firstVersion: FormOfInstanceFirstVersion { get }
     static func checkFirstVersion()
 
-    associatedtype GaveUpEffect = Undeclared
-    associatedtype GaveUpContext = Undeclared
-    mutating func gaveUp(on effect: GaveUpEffect, id: EffectID, reason: String, in context: inout GaveUpContext) throws
+    associatedtype FormOfGaveUpEffect = Undeclared
+    associatedtype FormOfGaveUpContext = Undeclared
+    mutating func gaveUp(
+        on effect: FormOfGaveUpEffect, id: EffectID, reason: String, in context: inout FormOfGaveUpContext) throws
     /// The form of an actor.
-    associatedtype OtherGaveUpEffect = Undeclared
-    associatedtype OtherGaveUpContext = Undeclared
-    mutating func gaveUp(on effect: OtherGaveUpEffect, reason: String, in context: inout OtherGaveUpContext) throws
+    associatedtype FormOfOtherGaveUpEffect = Undeclared
+    associatedtype FormOfOtherGaveUpContext = Undeclared
+    mutating func gaveUp(on effect: FormOfOtherGaveUpEffect, reason: String, in context: inout FormOfOtherGaveUpContext)
+        throws
     static func checkGaveUp()
 }
 
@@ -42,18 +44,18 @@ extension ApplicationForms {
 }
 
 @_documentation(visibility: internal)
-extension ApplicationForms where StaticFirstVersion == UInt32, InstanceFirstVersion == Undeclared {
+extension ApplicationForms where FormOfStaticFirstVersion == UInt32, FormOfInstanceFirstVersion == Undeclared {
     public static func checkFirstVersion() {}
 }
 
 @_documentation(visibility: internal)
 extension ApplicationForms
-where GaveUpEffect == Undeclared, OtherGaveUpEffect == Undeclared, ShortGaveUpEffect == Undeclared {
+where FormOfGaveUpEffect == Undeclared, FormOfOtherGaveUpEffect == Undeclared, FormOfShortGaveUpEffect == Undeclared {
     public static func checkGaveUp() {}
 }
 
 @_documentation(visibility: internal)
 extension ReplicatedApplication
-where GaveUpEffect == Effect, OtherGaveUpEffect == Undeclared, ShortGaveUpEffect == Undeclared {
+where FormOfGaveUpEffect == Effect, FormOfOtherGaveUpEffect == Undeclared, FormOfShortGaveUpEffect == Undeclared {
     public static func checkGaveUp() {}
 }

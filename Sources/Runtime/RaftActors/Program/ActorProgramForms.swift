@@ -1,18 +1,19 @@
 /// Refuses the mistaken forms of the requirements of ``ActorProgram``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ActorProgramForms: ActorService, ProgramForms {
-    associatedtype InstanceConfigure = Undeclared
-    mutating func configure(host: inout HostOptions, groups: inout Configuration) async throws -> InstanceConfigure
-    associatedtype ConfigureResult = Void
-    associatedtype ConfigureError: Error = Never
-    static func configure(host: inout HostOptions, groups: inout Configuration) throws(ConfigureError)
-        -> ConfigureResult
+    associatedtype FormOfInstanceConfigure = Undeclared
+    mutating func configure(host: inout HostOptions, groups: inout Configuration) async throws
+        -> FormOfInstanceConfigure
+    associatedtype FormOfConfigureResult = Void
+    associatedtype FormOfConfigureError: Error = Never
+    static func configure(host: inout HostOptions, groups: inout Configuration) throws(FormOfConfigureError)
+        -> FormOfConfigureResult
     static func checkConfigure()
 
-    associatedtype InstanceRun = Undeclared
-    mutating func run(on host: ActorHost<Self>) async throws -> InstanceRun
-    associatedtype RunResult = Void
-    static func run(on host: ActorHost<Self>) async throws -> RunResult
+    associatedtype FormOfInstanceRun = Undeclared
+    mutating func run(on host: ActorHost<Self>) async throws -> FormOfInstanceRun
+    associatedtype FormOfRunResult = Void
+    static func run(on host: ActorHost<Self>) async throws -> FormOfRunResult
     static func checkRun()
 }
 
@@ -29,11 +30,12 @@ extension ActorProgramForms {
 }
 
 @_documentation(visibility: internal)
-extension ActorProgramForms where InstanceConfigure == Undeclared, ConfigureResult == Void, ConfigureError == Never {
+extension ActorProgramForms
+where FormOfInstanceConfigure == Undeclared, FormOfConfigureResult == Void, FormOfConfigureError == Never {
     public static func checkConfigure() {}
 }
 
 @_documentation(visibility: internal)
-extension ActorProgramForms where InstanceRun == Undeclared, RunResult == Void {
+extension ActorProgramForms where FormOfInstanceRun == Undeclared, FormOfRunResult == Void {
     public static func checkRun() {}
 }

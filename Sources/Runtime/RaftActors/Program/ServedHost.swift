@@ -12,12 +12,6 @@ enum ServedHost<Program: ActorProgram>: ServedProcess {
         var settings = plan.serve.process
         settings.node.environment.rehearsesRecentEntries = devFile == nil
         let process = ProgramProcess(plan.serve, logger: logger)
-        // A version of another type cannot be told from none, because Swift silently uses the default for both.
-        if Program.version == 0, devFile == nil {
-            logger.warning(
-                "this release of \(Program.self) has version 0. `static let version = 2` is an Int, and is ignored; write `static let version: UInt32 = 2`"
-            )
-        }
         let callFile = settings.node.comparesCodableStates ? devFile : nil
         let recorder = try callFile.map {
             try DevRecorder(member: "host \(settings.node.id)", path: $0, logger: logger)

@@ -1,19 +1,19 @@
 /// Refuses the mistaken forms of the requirements of ``NodeProgram``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol NodeProgramForms: StateMachine, ProgramForms {
-    associatedtype InstanceConfigure = Undeclared
+    associatedtype FormOfInstanceConfigure = Undeclared
     mutating func configure(options: inout NodeOptions<Self>, node: inout Configuration) async throws
-        -> InstanceConfigure
-    associatedtype ConfigureResult = Void
-    associatedtype ConfigureError: Error = Never
-    static func configure(options: inout NodeOptions<Self>, node: inout Configuration) throws(ConfigureError)
-        -> ConfigureResult
+        -> FormOfInstanceConfigure
+    associatedtype FormOfConfigureResult = Void
+    associatedtype FormOfConfigureError: Error = Never
+    static func configure(options: inout NodeOptions<Self>, node: inout Configuration) throws(FormOfConfigureError)
+        -> FormOfConfigureResult
     static func checkConfigure()
 
-    associatedtype InstanceRun = Undeclared
-    mutating func run(on node: RaftNode<Self>) async throws -> InstanceRun
-    associatedtype RunResult = Void
-    static func run(on node: RaftNode<Self>) async throws -> RunResult
+    associatedtype FormOfInstanceRun = Undeclared
+    mutating func run(on node: RaftNode<Self>) async throws -> FormOfInstanceRun
+    associatedtype FormOfRunResult = Void
+    static func run(on node: RaftNode<Self>) async throws -> FormOfRunResult
     static func checkRun()
 }
 
@@ -30,11 +30,12 @@ extension NodeProgramForms {
 }
 
 @_documentation(visibility: internal)
-extension NodeProgramForms where InstanceConfigure == Undeclared, ConfigureResult == Void, ConfigureError == Never {
+extension NodeProgramForms
+where FormOfInstanceConfigure == Undeclared, FormOfConfigureResult == Void, FormOfConfigureError == Never {
     public static func checkConfigure() {}
 }
 
 @_documentation(visibility: internal)
-extension NodeProgramForms where InstanceRun == Undeclared, RunResult == Void {
+extension NodeProgramForms where FormOfInstanceRun == Undeclared, FormOfRunResult == Void {
     public static func checkRun() {}
 }

@@ -3,18 +3,18 @@ public import ArgumentParser
 /// Refuses the mistaken forms of the requirements that both kinds of programs have. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol ProgramForms {
-    associatedtype StaticCommands = [any ParsableCommand.Type]
-    static var commands: StaticCommands { get }
-    associatedtype InstanceCommands: Collection = EmptyCollection<any ParsableCommand.Type>
-    where InstanceCommands.Element == any ParsableCommand.Type
-    var commands: InstanceCommands { get }
+    associatedtype FormOfStaticCommands = [any ParsableCommand.Type]
+    static var commands: FormOfStaticCommands { get }
+    associatedtype FormOfInstanceCommands: Collection = EmptyCollection<any ParsableCommand.Type>
+    where FormOfInstanceCommands.Element == any ParsableCommand.Type
+    var commands: FormOfInstanceCommands { get }
     static func checkCommands()
 
-    associatedtype InstanceBootstrapLogging = Undeclared
-    mutating func bootstrapLogging() async throws -> InstanceBootstrapLogging
-    associatedtype BootstrapLoggingResult = Void
-    associatedtype BootstrapLoggingError: Error = Never
-    static func bootstrapLogging() throws(BootstrapLoggingError) -> BootstrapLoggingResult
+    associatedtype FormOfInstanceBootstrapLogging = Undeclared
+    mutating func bootstrapLogging() async throws -> FormOfInstanceBootstrapLogging
+    associatedtype FormOfBootstrapLoggingResult = Void
+    associatedtype FormOfBootstrapLoggingError: Error = Never
+    static func bootstrapLogging() throws(FormOfBootstrapLoggingError) -> FormOfBootstrapLoggingResult
     static func checkBootstrapLogging()
 }
 
@@ -36,12 +36,18 @@ extension ProgramForms {
 
 @_documentation(visibility: internal)
 extension ProgramForms
-where StaticCommands == [any ParsableCommand.Type], InstanceCommands == EmptyCollection<any ParsableCommand.Type> {
+where
+    FormOfStaticCommands == [any ParsableCommand.Type],
+    FormOfInstanceCommands == EmptyCollection<any ParsableCommand.Type>
+{
     public static func checkCommands() {}
 }
 
 @_documentation(visibility: internal)
 extension ProgramForms
-where InstanceBootstrapLogging == Undeclared, BootstrapLoggingResult == Void, BootstrapLoggingError == Never {
+where
+    FormOfInstanceBootstrapLogging == Undeclared, FormOfBootstrapLoggingResult == Void,
+    FormOfBootstrapLoggingError == Never
+{
     public static func checkBootstrapLogging() {}
 }

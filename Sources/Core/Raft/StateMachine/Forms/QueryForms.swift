@@ -1,8 +1,8 @@
 /// Refuses the mistaken forms of the requirements of ``Query``. See `Undeclared`.
 @_documentation(visibility: internal)
 public protocol QueryForms {
-    associatedtype InstanceQueryName = Undeclared
-    var queryName: InstanceQueryName { get }
+    associatedtype FormOfInstanceQueryName = Undeclared
+    var queryName: FormOfInstanceQueryName { get }
     static func checkQueryName()
 }
 
@@ -15,6 +15,6 @@ extension QueryForms {
 }
 
 @_documentation(visibility: internal)
-extension QueryForms where InstanceQueryName == Undeclared {
+extension QueryForms where FormOfInstanceQueryName == Undeclared {
     public static func checkQueryName() {}
 }

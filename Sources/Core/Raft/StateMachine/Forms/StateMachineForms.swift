@@ -3,12 +3,12 @@
 /// A slip in `sessions` or `lastApplied` is refused by their own rules, and one in `execution` only costs time.
 @_documentation(visibility: internal)
 public protocol StateMachineForms {
-    associatedtype InstanceStateDigest = UInt64?
-    var stateDigest: InstanceStateDigest { get }
+    associatedtype FormOfInstanceStateDigest = UInt64?
+    var stateDigest: FormOfInstanceStateDigest { get }
     static func checkStateDigest()
 
-    associatedtype InstanceMakesSnapshots = Undeclared
-    var makesSnapshots: InstanceMakesSnapshots { get }
+    associatedtype FormOfInstanceMakesSnapshots = Undeclared
+    var makesSnapshots: FormOfInstanceMakesSnapshots { get }
     static func checkMakesSnapshots()
 }
 
@@ -24,11 +24,11 @@ extension StateMachineForms {
 }
 
 @_documentation(visibility: internal)
-extension StateMachineForms where InstanceStateDigest == UInt64? {
+extension StateMachineForms where FormOfInstanceStateDigest == UInt64? {
     public static func checkStateDigest() {}
 }
 
 @_documentation(visibility: internal)
-extension StateMachineForms where InstanceMakesSnapshots == Undeclared {
+extension StateMachineForms where FormOfInstanceMakesSnapshots == Undeclared {
     public static func checkMakesSnapshots() {}
 }

@@ -6,6 +6,7 @@
 // `checkVersion()`, is available only if the inferred types are the right ones. Otherwise its message names the remedy.
 //
 // A name that a state may well have for something else, such as `commands`, is matched only with the type that makes it a slip.
+// The associated types begin with `FormOf`, because each would hide a type of the program that has its name.
 // Nobody calls these requirements: where both fit, the compiler chooses those of the refining protocol.
 
 /// The type of a mistaken form that a program has not declared.
