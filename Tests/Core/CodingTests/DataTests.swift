@@ -26,7 +26,7 @@ struct DataTests {
         upload.encode(into: &bytes)
         #expect(bytes.count < 1020 && numbers.count > 1800)
         for form in [bytes, numbers] {
-            for rules in [CodingRules.stored, .earlier] {
+            for rules in [CodingMode.stored, .earlier] {
                 #expect(try rules.run { try Files.Upload(decoding: form[...]) } == upload)
             }
             #expect(try CodedValue.state(Files.Upload.self, from: form) == upload)

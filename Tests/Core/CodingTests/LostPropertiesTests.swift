@@ -40,6 +40,7 @@ struct LostPropertiesTests {
         #expect(flaws.count == 1 && flaws.allSatisfy(\.isDecisive))
         #expect(flaws.allSatisfy { $0.text.hasPrefix("Vouchers.redeemed is not coded") && $0.text.contains("@Local") })
         #expect(outline(Vouchers.self, after: first.encoded).isSame(as: first.encoded))
+        #expect(first.flaws(after: first.encoded, hasData: true) == flaws)
     }
 
     @Test("It is found at any depth, and in commands")
@@ -76,6 +77,41 @@ struct LostPropertiesTests {
         #expect(lost(in: Holder<Forgetful>.self) == ["Forgetful.fee"])
         #expect(lost(in: Holder<Random>.self) == ["Random.id"])
         #expect(lost(in: Holder<Derived>.self) == ["Derived.paper"])
+    }
+
+    @Test("So is one that either method of a type with its own coding forgets")
+    func ownCoding() {
+        enum Keys: CodingKey { case name, coupon }
+        struct Unwritten: Codable {
+            var name = ""
+            var coupon: String?
+            init(from decoder: any Decoder) throws {
+                name = try decoder.container(keyedBy: Keys.self).decode(String.self, forKey: .name)
+                coupon = try decoder.container(keyedBy: Keys.self).decodeIfPresent(String.self, forKey: .coupon)
+            }
+            func encode(to encoder: any Encoder) throws {
+                var fields = encoder.container(keyedBy: Keys.self)
+                try fields.encode(name, forKey: .name)
+            }
+        }
+        struct Unread: Codable {
+            var name = ""
+            var coupon: String?
+            init(from decoder: any Decoder) throws {
+                name = try decoder.container(keyedBy: CodingKeys.self).decode(String.self, forKey: .name)
+            }
+        }
+        struct Drawn: Codable {
+            let id: UUID
+            var total = 0
+            init(from decoder: any Decoder) throws {
+                id = UUID()
+                total = try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .total)
+            }
+        }
+        #expect(lost(in: Holder<Drawn>.self) == ["Drawn.id"])
+        #expect(lost(in: Holder<Unwritten>.self) == ["Unwritten.coupon"])
+        #expect(lost(in: Holder<Unread>.self) == ["Unread.coupon"])
     }
 
     @Test("Renamed keys, constants, rebuilt values and marked properties are accepted")
@@ -122,7 +158,8 @@ struct LostPropertiesTests {
         #expect(ofOtherModule.isEmpty)
     }
 
-    @Test("A type that refuses the samples, traps on them, or writes its own snapshots is accepted")
+    @Test(
+        "A type that refuses the samples or traps on them is judged by its keys, and one with its own snapshots is not")
     func doubts() {
         struct Code: Codable, Hashable {
             let text: String
@@ -140,6 +177,19 @@ struct LostPropertiesTests {
                 index = Set(codes)
             }
         }
+        struct Account: Codable {
+            struct Number: Codable {
+                let text: String
+                init(from decoder: any Decoder) throws {
+                    text = try String(from: decoder)
+                    guard text.count == 22 else { throw RaftError(.corrupt, "no account") }
+                }
+            }
+            enum CodingKeys: CodingKey { case number }
+            var number: Number
+            var balance = 0
+        }
+        #expect(lost(in: Holder<Account>.self) == ["Account.balance"])
         struct Trapping: Codable {
             var line: Line
             init(from decoder: any Decoder) throws {
@@ -155,6 +205,24 @@ struct LostPropertiesTests {
         #expect(lost(in: Holder<Indexed>.self) == [])
         #expect(lost(in: Holder<Trapping>.self) == ["Line.note"])
         #expect(lost(in: Own.self) == [])
+    }
+
+    @Test("A marked index that decoding has rebuilt is not replaced by that of the start")
+    func rebuiltIndex() throws {
+        struct Indexed: Quiet {
+            struct Index: Codable { var buckets = [[String]](repeating: [], count: 2) }
+            enum CodingKeys: CodingKey { case keys }
+            var keys: [String] = []
+            @Local var index = Index()
+            init(keys: [String]) { self.keys = keys }
+            init(from decoder: any Decoder) throws {
+                keys = try decoder.container(keyedBy: CodingKeys.self).decode([String].self, forKey: .keys)
+                index.buckets[0] = keys
+            }
+        }
+        var restored = try CodedValue.state(Indexed.self, from: CodedValue.state(Indexed(keys: ["a"])))
+        Indexed(keys: []).localProperties().restore(&restored)
+        #expect(restored.index.buckets == [["a"], []])
     }
 
     @Test("A machine's marked properties keep their values through a restore")

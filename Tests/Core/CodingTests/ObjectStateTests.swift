@@ -86,6 +86,13 @@ struct ObjectStateTests {
         }
         try snapshot(of: Array(repeating: Tag(name: "a"), count: 2))
         try snapshot(of: Joined())
+
+        // @unchecked: nothing changes it.
+        struct CopiedOnWrite: Codable, @unchecked Sendable {
+            final class Storage: Codable { var text = "" }
+            var storage = Storage()
+        }
+        try snapshot(of: Array(repeating: CopiedOnWrite(), count: 2))
     }
 
     @Test("A state of values is still encoded beside the commands, although it has a listener")

@@ -82,16 +82,8 @@ struct ApplyDeterminismTests {
             var accounts = Array(repeating: Account(), count: 2)
             func apply(_ command: Shop.Command, at id: LogID) { accounts[0].total += 1 }
         }
-        let cluster = try TestCluster { Bank() }
-        for _ in 0..<15 { try cluster.write(.nothing) }
-        try cluster.advance(by: .seconds(1))
-        let message = failure {
-            try cluster.restart(2)
-            try cluster.advance(by: .seconds(5))
-            try cluster.write(.nothing)
-            try cluster.advance(by: .seconds(1))
-        }
-        #expect(message.contains("state.accounts[1].total is "), "\(message)")
+        let message = failure { try TestCluster { Bank() }.write(.nothing) }
+        #expect(message.contains("one Account is referred to twice, in `accounts`"), "\(message)")
     }
 
     @Test("A large state is compared less often, unless the test asks for every entry", arguments: [false, true])

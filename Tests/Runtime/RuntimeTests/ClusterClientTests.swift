@@ -341,7 +341,7 @@ struct ClusterClientTests {
                 #expect(effect.value == #""last""# && effect.failureCount > 0)
                 try await admin.repair(.init(.dropEffect, id: effect.id), timeout: timeout)
                 try await eventually("nothing is left") {
-                    try await status().map { $0.problems.isEmpty && $0.effectCount + $0.timerCount == 0 } == true
+                    try await status().map { $0.effectCount + $0.timerCount + $0.heldTimerCount == 0 } == true
                 }
                 try await admin.repair(.init(.resumeAllTimers), timeout: timeout)
             }

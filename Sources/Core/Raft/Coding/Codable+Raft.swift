@@ -24,7 +24,7 @@ func encoded(_ value: some Encodable, as kind: CBOR.Use) throws -> [UInt8] {
 }
 
 private func encode(_ value: some Encodable, as kind: CBOR.Use, into bytes: inout [UInt8]) throws {
-    let isLenient = kind == .command && CodingRules.ofThread == .earlier
+    let isLenient = kind == .command && CodingMode.ofThread == .earlier
     try withEnoughStack(for: kind) { depth in
         try CBOREncoder.encode(
             value, into: &bytes, refusesNaN: kind == .command, maximumDepth: depth, isLenient: isLenient)
@@ -35,7 +35,7 @@ func read<Value: Decodable>(_ type: Value.Type, as kind: CBOR.Use, from bytes: A
     if bytes.first == unencodable {
         throw UnencodableValue(reason: String(decoding: bytes.dropFirst(), as: UTF8.self))
     }
-    let leniency = CodingRules.ofThread.leniency(for: kind)
+    let leniency = CodingMode.ofThread.leniency(for: kind)
     do {
         return try withEnoughStack(for: kind) { depth in
             try CBORDecoder.decode(
@@ -54,7 +54,7 @@ private func verifiedBytes<State: Codable>(of state: State) throws -> [UInt8] {
         originals = LargeCollections()
         try CBOREncoder.encode(state, into: &bytes, refusesNaN: false, maximumDepth: depth, originals: originals)
     }
-    let leniency = CodingRules.ofThread.leniency(for: .state)
+    let leniency = CodingMode.ofThread.leniency(for: .state)
     let isVerified =
         !originals.isEmpty
         && (try? withEnoughStack(for: .state) { depth in

@@ -8,7 +8,7 @@ package enum CodedValue {
     /// - Parameter isStrict: whether a field that the type does not have is an error.
     package static func message<Value: Decodable>(_: Value.Type, from bytes: [UInt8], isStrict: Bool) throws -> Value {
         // A host of 0.8.0 writes the `Data` of a query as a list.
-        let rules = CodingRules.ofThread == .earlier ? CodingRules.earlier : .stored
+        let rules = CodingMode.ofThread == .earlier ? CodingMode.earlier : .stored
         return try rules.run { try read(Value.self, as: isStrict ? .command : .output, from: bytes[...]) }
     }
 

@@ -47,8 +47,21 @@ struct StoredProperty<Root> {
             return UnsafeRawBufferPointer(start: a, count: size).elementsEqual(
                 UnsafeRawBufferPointer(start: b, count: size))
         }
+        func encodeAlike<Value: LocalMark>(_: Value.Type) -> Bool? {
+            a.load(as: Value.self).encodedValue.map { $0 == b.load(as: Value.self).encodedValue }
+        }
         if let type = type as? any Equatable.Type { return areEqual(type) }
+        if let type = type as? any LocalMark.Type, let areAlike = encodeAlike(type) { return areAlike }
         return _openExistential(type, do: areIdentical)
+    }
+
+    /// Whether it is a ``Local`` whose value can be encoded.
+    func isEncodableLocal(in root: Root) -> Bool {
+        func isEncodable<Value: LocalMark>(_: Value.Type) -> Bool {
+            value(as: Value.self, in: root)?.encodedValue != nil
+        }
+        guard let type = type as? any LocalMark.Type else { return false }
+        return isEncodable(type)
     }
 
     /// Nil for another type.

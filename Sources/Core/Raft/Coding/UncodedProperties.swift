@@ -19,13 +19,13 @@ extension LocalProperties where Machine: Codable {
             return
         }
         var lost: [StoredProperty<Machine>] = []
-        // Their defaults are objects or closures, or differ each time.
+        // Their defaults differ each time, so they are not rebuilt from the state.
         var marked: [StoredProperty<Machine>] = []
         var warnings: [String] = []
         for property in StoredProperty<Machine>.variables where !keys.contains(property.name) {
             if property.isStrong, property.isSame(first, second) {
                 if !property.isSame(initial, first) { lost.append(property) }
-            } else if property.type is any LocalMark.Type {
+            } else if property.isEncodableLocal(in: first) {
                 marked.append(property)
             } else if !(property.type is any Encodable.Type) {
                 warnings.append(

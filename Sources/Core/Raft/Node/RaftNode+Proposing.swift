@@ -148,7 +148,7 @@ extension RaftNode {
         command.encode(into: &payload)
         try check(payloadBytes: payload.count)
         guard !command.isCertainlyDecodable else { return payload }
-        let rules = gate.codingRules
+        let rules = gate.codingMode
         let outerRules = rules.enter()
         defer { rules.leave(to: outerRules) }
         do { _ = try Machine.Command(decoding: payload[front...]) } catch {

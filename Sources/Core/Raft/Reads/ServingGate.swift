@@ -123,12 +123,12 @@ package final class ServingGate: Sendable {
     func explain(_ text: String?) { explanation.withLock { $0 = text } }
 
     /// The rules by which a new command is checked, so that every member can apply it.
-    package var codingRules: CodingRules {
+    package var codingMode: CodingMode {
         (1..<ClusterVersion.exactCoding.rawValue).contains(clusterVersion.load(ordering: .relaxed)) ? .earlier : .usual
     }
 
     /// The rules for bytes from a client or another group, which may have been written before the version rose.
-    package var codingRulesForSenders: CodingRules { codingRules == .earlier ? .earlier : .stored }
+    package var codingModeForSenders: CodingMode { codingMode == .earlier ? .earlier : .stored }
 
     func noteVersion(_ version: ClusterVersion) { clusterVersion.max(version.rawValue, ordering: .relaxed) }
 

@@ -328,7 +328,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let state =
             isEmpty ? StateSnapshot { _ in } : try traps.runOnState(.savingState) { try machine.snapshot(for: version) }
         // It is verified by the rules by which it will be restored.
-        let rules = CodingRules(storedAt: configuration.policy.version)
+        let rules = CodingMode(storedAt: configuration.policy.version)
         let view = StateSnapshot { [traps] sink in
             try traps.runOnState(.savingState) { try rules.run { try state.write(to: sink) } }
         }
@@ -406,7 +406,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
         let front = try contents.takeFront()
         let table = front.sessions
-        try CodingRules(storedAt: contents.clusterVersion).run {
+        try CodingMode(storedAt: contents.clusterVersion).run {
             try traps.runOnState(.restoringState) {
                 try machine.restore(&contents, through: last, sessions: table.records)
             }
@@ -852,9 +852,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     }
 
     /// Treats an error of `apply` like a trap, and returns what follows from that. Nil if the error may come from the state
-    /// machine's files, or from the check of a start, which must change nothing.
+    /// machine's files, or from the check of a start, which must change nothing. Also without snapshots, because no entry
+    /// is passed over then.
     private func contain(_ error: any Error, in entries: [EntryBatch]) -> String? {
-        guard let traps, hasStarted, let id = failedCommand.id, failedCommand.isDecoded, machine.isInMemory,
+        guard let traps, hasStarted, builder != nil, let id = failedCommand.id, failedCommand.isDecoded,
+            machine.isInMemory,
             let batch = entries.first(where: { $0.firstIndex <= id.index && id.index <= $0.lastIndex })
         else { return nil }
         traps.recordError(error, at: batch[id.index.distance(above: batch.firstIndex)], of: Machine.Command.self)

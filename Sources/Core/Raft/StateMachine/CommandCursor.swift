@@ -20,8 +20,8 @@ package struct CommandCursor: ~Copyable {
     private var nextApplying = 0
     private var current = LogID.zero
     private var isDecoded = false
-    private let outerRules: CodingRules
-    /// The entry within the run after which the ``CodingRules`` change.
+    private let outerRules: CodingMode
+    /// The entry within the run after which the ``CodingMode`` change.
     private let raise: LogIndex?
 
     /// Call ``end()`` after the last command has been applied, and after an error.
@@ -31,7 +31,7 @@ package struct CommandCursor: ~Copyable {
         applying = batch.applying
         failure = batch.failure
         isMarked = batch.failure?.beginRun() ?? false
-        let rules = batch.knownVersion.map(CodingRules.init(storedAt:)) ?? .stored
+        let rules = batch.knownVersion.map(CodingMode.init(storedAt:)) ?? .stored
         outerRules = rules.enter()
         raise = rules == .earlier ? batch.versionChanges.first { $0.cluster >= .exactCoding }?.index : nil
     }
@@ -49,7 +49,7 @@ package struct CommandCursor: ~Copyable {
             guard let command else { continue }
             current = command.id
             isDecoded = false
-            if let raise, current.index > raise { CodingRules.ofThread = .stored }
+            if let raise, current.index > raise { CodingMode.ofThread = .stored }
             if isMarked { failure?.mark(current) }
             return Item(id: current, bytes: entries[batchNumber].storage[command.payload])
         }
@@ -66,7 +66,7 @@ package struct CommandCursor: ~Copyable {
 
     @usableFromInline
     package func end() {
-        CodingRules.ofThread = outerRules
+        CodingMode.ofThread = outerRules
         if isMarked { failure?.endRun() }
     }
 }

@@ -141,7 +141,7 @@ struct BatchAdmission<Machine: ReplicatedApplication>: Sendable {
         }
         var check = Check(requiredVersion: message.requiredVersion)
         do {
-            let rules = conditions.node.gate.codingRulesForSenders
+            let rules = conditions.node.gate.codingModeForSenders
             check.requiredVersion = try rules.run { try actors.requiredVersion(message) }
         } catch {
             check.refusal = CodedValue.reason(error)

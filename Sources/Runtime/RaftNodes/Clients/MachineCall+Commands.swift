@@ -132,7 +132,7 @@ extension MachineCall {
         guard bytes[...] != given else { return given }
         defer { bytes = [] }
         guard !command.isCertainlyDecodable else { return bytes[...] }
-        do { _ = try node.codingRules.run { try Machine.Command(decoding: ([0] + bytes).dropFirst()) } } catch {
+        do { _ = try node.codingMode.run { try Machine.Command(decoding: ([0] + bytes).dropFirst()) } } catch {
             throw RPCStatus(
                 refusing: RaftError(undecodable: Machine.Command.self, error, byteCount: bytes.count).message)
         }

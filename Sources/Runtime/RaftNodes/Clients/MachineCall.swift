@@ -49,7 +49,7 @@ package final class MachineCall<Machine: StateMachine>: Sendable {
     func decode(command bytes: ArraySlice<UInt8>) throws(RPCStatus) -> Machine.Command {
         do {
             return try reading("command") {
-                try node.codingRulesForSenders.run { try Machine.Command(decoding: bytes) }
+                try node.codingModeForSenders.run { try Machine.Command(decoding: bytes) }
             }
         } catch {
             guard let subject = node.outlineSubject(ofCommand: bytes) else { throw error }

@@ -32,8 +32,8 @@ package protocol ServingEngine<Served>: NodeEngine {
 }
 
 extension ServingEngine {
-    var codingRules: CodingRules { raft.gate.codingRules }
-    var codingRulesForSenders: CodingRules { raft.gate.codingRulesForSenders }
+    var codingMode: CodingMode { raft.gate.codingMode }
+    var codingModeForSenders: CodingMode { raft.gate.codingModeForSenders }
 }
 
 extension StateMachine {

@@ -82,7 +82,7 @@ final class DeterminismChecker: ApplyObserver, @unchecked Sendable {
 
     /// A test may end before its first snapshot, or pass the state that cannot be saved between two.
     private func checkSnapshot(of machine: some StateMachine, at index: LogIndex) {
-        guard exchange(&isRecordNew, with: false), failure == nil, CodedState.of(machine)?.isIndependentCopy == true,
+        guard exchange(&isRecordNew, with: false), failure == nil, CodedState.of(machine) != nil,
             let fault = machine.snapshotFault
         else { return }
         let state = index == 0 ? "the initial state" : "the state after entry \(index)"

@@ -33,7 +33,7 @@ struct RecoverOptions: ParsableArguments {
 
     @Flag(
         help:
-            "Recover although damage has cost records of this log, or a witness or a damaged or outvoted member has a newer one."
+            "Recover although damage has cost records of this log, its replay contradicts a reply, or a witness or a damaged or outvoted member has a newer one."
     )
     var acceptLoss = false
 

@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 @testable import Raft
@@ -41,6 +42,13 @@ struct MachineOutlineTests {
             refusals(from: Machine<Status, Void>.self, to: Machine<MovedStatus, Void>.self).last
                 == "in the state, state.paid has the raw value 2 instead of 1")
         #expect(refusals(from: Machine<Status, Void>.self, to: Machine<LongerStatus, Void>.self) == [])
+    }
+
+    @Test("A number does not become a date")
+    func date() {
+        #expect(
+            refusals(from: Machine<Double, Void>.self, to: Machine<Date, Void>.self)
+                == ["in the state, state has changed from Double to Date"])
     }
 
     @Test("An output whose bytes change is refused")

@@ -5,7 +5,7 @@
 ///
 /// Invariant: every release writes the same bytes for a value, and accepts and refuses the same bytes. Otherwise replicas
 /// diverge during an upgrade. The tests compare the coders with a reference. What only later releases accept needs a cluster
-/// version: see ``CodingRules``. Other encoders' forms are read through a ``CBORRewriter``.
+/// version: see ``CodingMode``. Other encoders' forms are read through a ``CBORRewriter``.
 enum CBOR {
     /// What a value is used for.
     enum Use {

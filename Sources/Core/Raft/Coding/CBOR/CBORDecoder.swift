@@ -14,9 +14,9 @@ final class CBORDecoder: Decoder {
         /// Whether keys that the type does not have are an error. A member with an older program would otherwise apply a command
         /// without its new field, and its state would silently differ from that of the others.
         var isStrict = false
-        @exclusivity(unchecked) var isLenient = false
+        var isLenient = false
         /// Whether a lenient decoder would have given another answer.
-        @exclusivity(unchecked) var hasMetDifference = false
+        var hasMetDifference = false
         /// The decoders that have met unknown keys. A later step of reading may still ask for them.
         var suspects: [CBORDecoder] = []
         /// Set while a snapshot is verified.
@@ -378,20 +378,23 @@ final class CBORDecoder: Decoder {
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
         switch token {
         case .list: Unkeyed(decoder: self, place: place + 1)
-        case .bytes where whole.choosesLenientAnswer() || readerHasByteArray: Unkeyed(decoder: self, place: place + 1)
+        case .bytes where readerTakesBytes || whole.choosesLenientAnswer(): Unkeyed(decoder: self, place: place + 1)
         default: throw mismatch([Any].self)
         }
     }
 
-    /// A `[UInt8]` is written as bytes, and its owner may read it element by element.
-    private var readerHasByteArray: Bool {
+    /// A `[UInt8]` is written as bytes, and its writer may read it element by element. But an enum may be trying whether its value
+    /// is a list, and a collection of other numbers has not written these bytes.
+    private var readerTakesBytes: Bool {
         func isByteArray(_ type: Any.Type) -> Bool {
             if let content = (type as? any StandardContainer.Type)?.contentType, isByteArray(content) { return true }
             if TypeField.Kind(of: type) == .tuple { return TypeField.all(of: type).contains { isByteArray($0.type) } }
             return type == [UInt8].self
         }
         let owner = sequence(first: self) { $0.state.outer }.first { $0.state.reader != nil }
-        return owner?.state.reader.map { TypeField.all(of: $0).contains { isByteArray($0.type) } } ?? false
+        guard let reader = owner?.state.reader else { return false }
+        if let collection = reader as? any StandardContainer.Type { return collection.contentType == UInt8.self }
+        return TypeField.Kind(of: reader) != .enumeration || TypeField.all(of: reader).contains { isByteArray($0.type) }
     }
 
     func singleValueContainer() -> any SingleValueDecodingContainer { Single(decoder: self) }

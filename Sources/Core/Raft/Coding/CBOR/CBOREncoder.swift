@@ -16,7 +16,7 @@ final class CBOREncoder: Encoder {
         /// NaN is not equal to itself, so a machine that compares it would never find it again.
         let refusesNaN: Bool
         /// Whether a `Decimal` is exempt from that, as before ``ClusterVersion/exactCoding``.
-        @exclusivity(unchecked) fileprivate var isLenient = false
+        fileprivate var isLenient = false
         /// Set if the bytes only serve to write JSON.
         let json: JSONWriter?
 
@@ -354,8 +354,9 @@ final class CBOREncoder: Encoder {
         // `Decimal` has `isNaN` in no protocol, and its NaN equals itself.
         func isNaN<Number: AdditiveArithmetic>(_ number: Number) -> Bool { number - number != .zero }
         if coding == .decimal {
-            guard whole.refusesNaN, !whole.isLenient, let number = value as? any AdditiveArithmetic else { return nil }
-            if isNaN(number) { throw refusal(ofNaN: value) }
+            guard whole.refusesNaN, !whole.isLenient else { return nil }
+            let inner: Any? = value is any SignedNumeric ? value : Mirror(reflecting: value).children.first?.value
+            if let number = inner as? any AdditiveArithmetic, isNaN(number) { throw refusal(ofNaN: value) }
             return nil
         }
         if coding == .data, let bytes = FoundationData.bytes(of: value) { return whole.draft.bytes(bytes) }

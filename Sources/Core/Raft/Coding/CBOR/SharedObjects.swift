@@ -10,11 +10,12 @@ final class SharedObjects {
     /// The objects are retained, because another one could get the address of one that an `encode(to:)` has made.
     private var firstFields: [ObjectIdentifier: (object: AnyObject, field: String)] = [:]
     private var mutableTypes: [ObjectIdentifier: Bool] = [:]
+    private var seenStructs: Set<ObjectIdentifier> = []
     private(set) var repetitions: [Repetition] = []
 
     /// - Parameter field: the name of the innermost property that holds the value.
     func note<Value>(_ value: Value, in field: @autoclosure () -> String) {
-        guard Value.self is AnyClass else { return }
+        guard Value.self is AnyClass else { return noteStorage(of: Value.self) }
         let object = value as AnyObject
         guard isMutable(type(of: object)) else { return }
         guard let first = firstFields[ObjectIdentifier(object)] else {
@@ -24,10 +25,25 @@ final class SharedObjects {
         repetitions.append(Repetition(type: "\(Value.self)", fields: [first.field, field()]))
     }
 
+    /// A struct that holds nothing but an object of a class of its own copies it on write, so its values share nothing.
+    private func noteStorage(of type: Any.Type) {
+        guard seenStructs.insert(ObjectIdentifier(type)).inserted, TypeField.Kind(of: type) == .structure else {
+            return
+        }
+        let fields = TypeField.all(of: type)
+        guard fields.count == 1, let storage = fields.first?.type, storage is AnyClass,
+            String(reflecting: storage).hasPrefix(String(reflecting: type) + ".")
+        else { return }
+        mutableTypes[ObjectIdentifier(storage)] = false
+    }
+
     /// A constant that cannot be encoded may be a lock around a variable. The encoder meets the objects in the others.
     private func isMutable(_ type: Any.Type) -> Bool {
         if let known = mutableTypes[ObjectIdentifier(type)] { return known }
-        let isMutable = TypeField.all(of: type).contains { $0.isVariable || !($0.type is any Encodable.Type) }
+        let isMutable = TypeField.all(of: type).contains { field in
+            let isCache = field.name.hasPrefix("$") || field.type is any LocalMark.Type
+            return !isCache && (field.isVariable || !(field.type is any Encodable.Type))
+        }
         mutableTypes[ObjectIdentifier(type)] = isMutable
         return isMutable
     }

@@ -10,7 +10,7 @@ struct TypeForm {
         /// A set or dictionary, which is sorted when it is encoded. Or `AnyHashable`, if a program has made it encodable: a
         /// number, text, set or dictionary in it is encoded as such.
         case cast
-        /// By its own conformance, unless it is NaN: Foundation's `Decimal`.
+        /// By its own conformance, unless it is NaN: Foundation's `Decimal`, or a struct that holds only that.
         case decimal
     }
 
@@ -40,9 +40,16 @@ struct TypeForm {
         }
     }
 
+    private static func isDecimal(_ type: Any.Type) -> Bool {
+        type is any SignedNumeric.Type && ReadableType(type) == .decimal
+    }
+
     private static func coding(of type: Any.Type) -> Coding {
         if type is any HashOrdered.Type || type == AnyHashable.self { return .cast }
-        if type is any SignedNumeric.Type, ReadableType(type) == .decimal { return .decimal }
+        if isDecimal(type) { return .decimal }
+        // A wrapper may pass its encoder to the number, which then meets no container.
+        let fields = TypeField.Kind(of: type) == .structure ? TypeField.all(of: type) : []
+        if fields.count == 1, isDecimal(fields[0].type) { return .decimal }
         return FoundationData.isData(type) ? .data : .own
     }
 }

@@ -27,7 +27,7 @@ struct LostProperties {
             for property in lost.filter(ownProperties(of: type).contains) {
                 let name = "\(type).\(property.drop { $0 == "_" })"
                 flaws[name] =
-                    "\(name) is not coded, so its value would be lost; add it to CodingKeys and to your own init(from:) and encode(to:), or mark it @Local and leave it out of CodingKeys"
+                    "\(name) is not coded, so its value would be lost. Make it a `var` in CodingKeys, optional if the program has data, which your own init(from:) and encode(to:) code for every value. If it is rebuilt or need not be kept, mark it @Local and leave it out of CodingKeys"
             }
         }
         return flaws.isEmpty || isStoredAsCoded(root) ? flaws : [:]
@@ -45,7 +45,8 @@ struct LostProperties {
 
     /// Leaves out the properties of a superclass from another module.
     private func ownProperties(of type: Any.Type) -> [String] {
-        let classes: [AnyClass] = (type as? AnyClass).map { Array(sequence(first: $0) { _getSuperclass($0) }) } ?? []
+        let classes: [AnyClass] =
+            (type as? AnyClass).map { Array(sequence(first: $0, next: ShapeBuilder.superclass)) } ?? []
         let foreign: AnyClass? = classes.first { !modules.contains(Self.module(of: $0)) }
         return TypeField.all(of: type).dropFirst(foreign.map { TypeField.all(of: $0).count } ?? 0).map(\.name)
     }
@@ -53,12 +54,30 @@ struct LostProperties {
     private func trial(of type: Any.Type) -> (unchanged: [String], lost: [String]) {
         func run<Root: Codable>(_: Root.Type) -> [String] {
             let (unchanged, lost) = PropertyTrial<Root>.run()
-            return unchanged + [""] + lost
+            return unchanged + (lost.map { [""] + $0 } ?? [])
         }
         guard [.structure, .object].contains(TypeField.Kind(of: type)), modules.contains(Self.module(of: type)),
-            let coded = type as? any Codable.Type, let words = probe.answer("properties", of: type, { run(coded) })
+            let coded = type as? any Codable.Type
         else { return ([], []) }
-        return (Array(words.prefix { !$0.isEmpty }), Array(words.drop { !$0.isEmpty }.dropFirst()))
+        guard let words = probe.answer("properties", of: type, { run(coded) }) else {
+            return ([], propertiesWithoutKeys(in: coded))
+        }
+        guard let separator = words.firstIndex(of: "") else {
+            let lost = propertiesWithoutKeys(in: coded).filter(words.contains)
+            return (lost, lost)
+        }
+        return (Array(words[..<separator]), Array(words[separator...].dropFirst()))
+    }
+
+    /// For a struct that refuses the samples, or holds a type that does, only its keys can tell.
+    private func propertiesWithoutKeys<Root: Codable>(in _: Root.Type) -> [String] {
+        guard TypeField.Kind(of: Root.self) == .structure, case .keys(let keys) = probe.firstRequest(of: Root.self),
+            let names = keys.cases?.map(\.name)
+        else { return [] }
+        let properties = StoredProperty<Root>.withConstants
+        // A key without a property may stand for any of them.
+        guard names.allSatisfy(properties.map(\.declaredName).contains) else { return [] }
+        return properties.filter { $0.isVariable && $0.couldBeCoded && !names.contains($0.declaredName) }.map(\.name)
     }
 
     /// False for a type that is `Codable` for another purpose, and writes its own bytes or snapshots.

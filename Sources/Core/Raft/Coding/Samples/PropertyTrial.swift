@@ -2,7 +2,7 @@
 ///
 /// Keys do not tell: a property without a key may be rebuilt by `init(from:)`, and one with a key may be forgotten there. So the
 /// type is decoded from many samples. A property is lost if none of them changes it, and a value that is put into it does not
-/// come back. In any doubt it is not lost.
+/// come back. It is also lost if its key is read, but never written.
 ///
 /// It runs the program's code on values that were made up, so use it only within a ``DecoderProbe``.
 struct PropertyTrial<Root: Codable> {
@@ -18,8 +18,9 @@ struct PropertyTrial<Root: Codable> {
     /// The words in the names of the suspects. `openOrders` may be rebuilt from the orders whose status is "open".
     private var hints: [String] = []
 
-    /// Returns the names of the properties that no sample changes, and of those among them that are lost.
-    static func run() -> (unchanged: [String], lost: [String]) {
+    /// Returns the names of the properties that no sample changes, and of those that are lost. The latter are nil if too few
+    /// samples fit.
+    static func run() -> (unchanged: [String], lost: [String]?) {
         var trial = PropertyTrial()
         let properties = Property.withConstants.filter(\.couldBeCoded)
         var unchanged = properties
@@ -33,8 +34,18 @@ struct PropertyTrial<Root: Codable> {
             if trial.values.count > 1, !(unchanged + erratic).contains(where: \.isVariable) { break }
         }
         let suspects = properties.filter { property in (unchanged + erratic).contains { $0.name == property.name } }
-        let lost = trial.isConclusive ? suspects.filter { $0.isVariable && trial.loses($0) } : []
-        return (suspects.map(\.name), lost.map(\.name))
+        let names = suspects.map(\.name)
+        // Without a suspect the loop has ended early.
+        guard trial.isConclusive || !suspects.contains(where: \.isVariable) else { return (names, nil) }
+        if trial.values.isEmpty { return (names, []) }
+        let lost = properties.filter { property in
+            // Each member would make `let id = UUID()` anew.
+            guard property.isVariable else {
+                return erratic.contains { $0.name == property.name } && trial.lists(property)
+            }
+            return names.contains(property.name) ? trial.loses(property) : trial.omits(property)
+        }
+        return (names, lost.map(\.name))
     }
 
     private mutating func draw(_ number: Int) -> Root? {
@@ -55,7 +66,7 @@ struct PropertyTrial<Root: Codable> {
 
     private func loses(_ property: Property) -> Bool {
         // A key that is read may be ignored on purpose, as that of a version is.
-        guard !samples.contains(where: { $0.askedKeys.contains(property.declaredName) }) else { return false }
+        guard !samples.contains(where: { $0.askedKeys[property.declaredName] != nil }) else { return false }
         var isLost = false
         var isWritten = false
         for (number, original) in values.prefix(Self.minimumValueCount) {
@@ -69,10 +80,27 @@ struct PropertyTrial<Root: Codable> {
             isWritten = isWritten || bytes != (try? CodedValue.message(original))
             isLost = true
         }
-        guard samples.contains(where: { $0.listedKeys.contains(property.declaredName) }) else { return isLost }
+        guard lists(property) else { return isLost }
         // It has a key, and may be coded only after a tag that no sample has guessed.
-        let mayFollowTag = TypeField.Kind(of: property.type) == .optional && samples.contains(where: \.hasReadText)
-        return isLost && isWritten && !mayFollowTag
+        return isLost && (isWritten || !samples.contains(where: \.hasReadText))
+    }
+
+    private func lists(_ property: Property) -> Bool {
+        samples.contains { $0.listedKeys.contains(property.declaredName) }
+    }
+
+    /// Whether `encode(to:)` leaves out a property that is read under a key of its name.
+    private func omits(_ property: Property) -> Bool {
+        guard let key = samples.lazy.compactMap({ $0.askedKeys[property.declaredName] }).first else { return false }
+        var isLost = false
+        for (_, value) in values {
+            guard let bytes = try? CodedValue.message(value),
+                let keys = try? CBORIndex(bytes[...], maximumDepth: 200).keys(of: 0), !keys.contains(key)
+            else { return false }
+            guard let restored = try? CodedValue.state(Root.self, from: bytes) else { continue }
+            isLost = isLost || property.bytes(in: restored) != property.bytes(in: value)
+        }
+        return isLost
     }
 
     /// Gives a property another value; false if none is found.
@@ -106,10 +134,10 @@ struct PropertyTrial<Root: Codable> {
 
 extension StoredProperty {
     /// A `lazy` property is computed again.
-    fileprivate var couldBeCoded: Bool { isStrong && type is any Codable.Type && !name.hasPrefix("$") }
+    var couldBeCoded: Bool { isStrong && type is any Codable.Type && !name.hasPrefix("$") }
 
     /// A property wrapper has the name of its property with an underscore.
-    fileprivate var declaredName: String { name.hasPrefix("_") ? String(name.dropFirst()) : name }
+    var declaredName: String { name.hasPrefix("_") ? String(name.dropFirst()) : name }
 
     fileprivate var words: [String] {
         declaredName.flatMap { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.split(separator: " ").map {

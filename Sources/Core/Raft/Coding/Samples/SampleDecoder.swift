@@ -12,9 +12,10 @@ struct SampleDecoder: Decoder {
         private static let attemptCount = 6
         private static let texts = [
             "a", "b", "", "1", "Ab c", "a@b.example", "https://a.example/b", String(repeating: "long ", count: 60),
+            "DE", "EUR", "00ff00ff", "2020-01-01T00:00:00Z",
         ]
-        private static let numbers = [0, 1, 1, 2, 2, 3, 7, 100, 1001, 100_000, -1]
-        private static let largeNumber = 10_000_000_000
+        private static let numbers = [0, 1, 1, 2, 2, 3, 4, 5, 7, 100, 1001, 100_000, -1]
+        private static let largeNumber = 10_000_000
 
         private let number: Int
         /// Texts for which the type may look.
@@ -28,9 +29,9 @@ struct SampleDecoder: Decoder {
         /// The types that have accepted their answers, and those that have refused several in a row.
         private(set) var made: Set<ObjectIdentifier> = []
         private(set) var failed: Set<ObjectIdentifier> = []
-        /// Of the outermost type: the names in its enums of keys, and those that it has asked for.
+        /// Of the outermost type: the names in its enums of keys, and the stored keys that it has asked for, by their names.
         fileprivate(set) var listedKeys: Set<String> = []
-        fileprivate(set) var askedKeys: Set<String> = []
+        fileprivate(set) var askedKeys: [String: String] = [:]
         /// Whether the outermost type has read a text, by which it may choose what else it reads.
         private(set) var hasReadText = false
 
@@ -41,6 +42,7 @@ struct SampleDecoder: Decoder {
         }
 
         fileprivate var isOutermost: Bool { path.count == 1 }
+        private var isOutermostList: Bool { path.count == 2 }
 
         /// Returns a number below the count.
         fileprivate func choose(among count: Int) -> Int {
@@ -54,7 +56,8 @@ struct SampleDecoder: Decoder {
             guard Set(path).count == path.count || path.count < 5, valueCount < Self.maximumValueCount / 2 else {
                 return 0
             }
-            return choose(among: 3)
+            // Some values are rebuilt only from longer lists.
+            return number >= 32 && isOutermostList ? choose(among: 3) * 6 : choose(among: 3)
         }
 
         private func chooseNumber() -> Int {
@@ -107,7 +110,9 @@ struct SampleDecoder: Decoder {
             case .url: return try CodedValue.value(type, fromJSON: "\"https://a.example/\(chooseNumber())\"")
             default: break
             }
-            guard ["Foundation.UUID", "FoundationEssentials.UUID"].contains(_typeName(type)) else { return nil }
+            guard ["Foundation.UUID", "FoundationEssentials.UUID"].contains(String(reflecting: type)) else {
+                return nil
+            }
             return try CodedValue.value(type, fromJSON: "\"00000000-0000-0000-0000-00000000000\(choose(among: 3))\"")
         }
 
@@ -147,7 +152,7 @@ struct SampleDecoder: Decoder {
         var codingPath: [any CodingKey] { [] }
 
         private func ask(for key: Key) -> SampleDecoder {
-            if sample.isOutermost { sample.askedKeys.insert(names[key.stringValue] ?? key.stringValue) }
+            if sample.isOutermost { sample.askedKeys[names[key.stringValue] ?? key.stringValue] = key.stringValue }
             return SampleDecoder(sample: sample)
         }
 

@@ -27,7 +27,7 @@ package enum OfflineReplay {
         let passed = try PassedEntries.find(in: scanned ?? log, recovery, maximumBytes: settings.maximumApplyBytes)
         var settings = settings
         settings.environment.isRecovery = true
-        settings.environment.ignoresSeals = acceptsLoss || settings.acceptsChangedReplay
+        settings.environment.ignoresSeals = acceptsLoss
         // The ledger has the promises of the replica, which lives on if this fails.
         for trap in settings.environment.traps.take()?.held ?? [] where trap.cluster == settings.cluster {
             guard let place = trap.place, place.incarnation == recovery.log.incarnation, place.standing != .passed,
@@ -92,7 +92,7 @@ package enum OfflineReplay {
         var machine = machine
         var contents = SnapshotContents(snapshot)
         let sessions = try contents.takeFront().sessions
-        let rules = CodingRules(storedAt: contents.clusterVersion)
+        let rules = CodingMode(storedAt: contents.clusterVersion)
         try rules.run { try machine.restore(&contents, through: snapshot.manifest.last, sessions: sessions.records) }
         // Read what the state machine has left unread: the checksum of the whole is verified at the end.
         while try contents.next() != nil {}

@@ -41,7 +41,7 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
                 bytes = payload.dropFirst(SessionRequest.headerSize)
             }
             if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
-            let command = try gate.codingRules.run { try Machine.Command(decoding: bytes) }
+            let command = try gate.codingMode.run { try Machine.Command(decoding: bytes) }
             if let reason = try check?.refusal(command, request, standing) { throw RaftError(.notAuthorized, reason) }
         } catch {
             throw Self.refusal(error, byteCount: payload.count)

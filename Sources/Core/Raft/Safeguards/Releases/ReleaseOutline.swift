@@ -277,7 +277,7 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     // MARK: Comparing
 
-    /// The flaws of this program. One that has already run with them gets no decisive objection.
+    /// The flaws of this program. One that has already run with them gets no decisive objection, unless it loses a property.
     ///
     /// - Parameters:
     ///   - earlier: what has last run on this data; nil if that is not known.
@@ -285,7 +285,8 @@ package struct ReleaseOutline: @unchecked Sendable {
     package func flaws(after earlier: [UInt8]?, hasData: Bool) -> [Objection] {
         let known = earlier.flatMap(Self.record)?.flaws
         return record.flaws.sorted { $0.key < $1.key }.map { subject, text in
-            Objection(text: text, isDecisive: known.map { $0[subject] == nil } ?? !hasData)
+            let isNew = known.map { $0[subject] == nil } ?? !hasData
+            return Objection(text: text, isDecisive: isNew || subject.hasPrefix(Self.lostProperty))
         }
     }
 

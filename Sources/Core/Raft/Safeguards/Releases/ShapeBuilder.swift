@@ -79,7 +79,7 @@ struct ShapeBuilder {
         case .nothing: return Node(form: .properties)
         case .keys(let keys):
             var node = node(forProperties: TypeField.all(of: type).map { ($0.name, $0.type) }, keys)
-            if let base = (type as? AnyClass).flatMap({ _getSuperclass($0) }) {
+            if let base = (type as? AnyClass).flatMap(Self.superclass) {
                 node.parts[".super"] = position(of: base)
             }
             return node
@@ -89,12 +89,14 @@ struct ShapeBuilder {
         }
     }
 
+    static func superclass(of type: AnyClass) -> AnyClass? { _getSuperclass(type) }
+
     /// Nil unless the type is a Boolean, a number or text.
     static func scalar(_ type: Any.Type) -> StoredShape.Node? {
         if type == Bool.self { return Node(form: .flag) }
         if type == String.self { return Node(form: .text) }
         if type == Float.self { return Node(form: .float) }
-        if type == Double.self { return Node(form: .number) }
+        if type == Double.self { return Node(form: .number, typeName: "Double") }
         guard let integer = type as? any FixedWidthInteger.Type else { return nil }
         let bitCount = integer.bitWidth - (integer.isSigned ? 1 : 0)
         return Node(form: .integer, typeName: "\(type)", range: .init(isSigned: integer.isSigned, bitCount: bitCount))
@@ -108,6 +110,8 @@ struct ShapeBuilder {
 
     private mutating func node(forLibraryType type: Any.Type, _ request: FirstRequest) -> Node {
         let name = String("\(type)".prefix { $0 != "<" })
+        // It counts from 2001, so no other number can stand for it.
+        if name == "Date" { return Node(form: .number, typeName: name) }
         if case .value(let stored) = request, name != "UUID" { return node(for: stored) }
         if request == .list, let list = list(type) { return list }
         return Node(form: .library, typeName: name == "NSDecimal" ? "Decimal" : name)

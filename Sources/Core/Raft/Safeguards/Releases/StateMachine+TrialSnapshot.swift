@@ -1,5 +1,5 @@
 extension StateMachine {
-    /// Why a snapshot of this state would fail; nil if it would not. Call it only if a copy is independent.
+    /// Why a snapshot of this state would fail; nil if it would not. Nothing may change the state meanwhile.
     package var snapshotFault: String? {
         guard Self.makesSnapshots else { return nil }
         var own = self

@@ -35,7 +35,7 @@ struct StoredShape: Codable, Equatable, Sendable {
 
     struct Node: Codable, Equatable {
         var form: Form
-        /// Set for integers and for the types of libraries.
+        /// Set for numbers and for the types of libraries.
         var typeName: String?
         var range: IntegerRange?
         /// By key or raw value.

@@ -115,9 +115,11 @@ final class SealLab {
         kill(id)
         let disk = try #require(disks[id])
         defer { disk.log.close() }
+        var settings = Configuration(id: id)
+        settings.acceptsChangedReplay = build.acceptsChangedReplay
         _ = try OfflineReplay.writeSnapshot(
             of: Jobs(build: build), log: disk.log, recovered: disk.log.open(), manifests: [], to: MemorySnapshotStore(),
-            as: SnapshotID(builder: Incarnation(rawValue: 9), number: 1), settings: Configuration(id: id),
+            as: SnapshotID(builder: Incarnation(rawValue: 9), number: 1), settings: settings,
             acceptsLoss: acceptsLoss)
     }
 

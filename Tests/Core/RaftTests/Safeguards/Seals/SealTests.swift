@@ -18,6 +18,7 @@ struct SealTests {
         try lab.recover(2, usual)
         let error = #expect(throws: RaftError.self) { try lab.recover(2, second) }
         #expect(error?.message.contains(#"command "claim", so it would contradict"#) == true)
+        #expect(throws: RaftError.self) { try lab.recover(2, Build(position: 1, acceptsChangedReplay: true)) }
         try lab.recover(2, second, acceptsLoss: true)
     }
 

@@ -1,7 +1,7 @@
 internal import RaftPlatform
 
 extension ClusterVersion {
-    /// From this version on, values are read exactly: see ``CodingRules``.
+    /// From this version on, values are read exactly: see ``CodingMode``.
     package static let exactCoding = ClusterVersion(rawValue: 8)
 }
 
@@ -12,7 +12,7 @@ extension ClusterVersion {
 /// of these differences, so the entries of that time must keep them, or a replay would give another state.
 ///
 /// The rules belong to the thread, because the coders are called through the program's `init(decoding:)`.
-package enum CodingRules: Int, Sendable {
+package enum CodingMode: Int, Sendable {
     /// A command is new, and is read exactly. States, outputs and queries are read as with ``stored``.
     case usual
     /// Bytes are read exactly, and leniently if that fails. Timers, messages, replies and saved actors keep their bytes when
@@ -31,8 +31,8 @@ package enum CodingRules: Int, Sendable {
     /// The rules for the entries and snapshots of a version.
     package init(storedAt version: ClusterVersion) { self = version < .exactCoding ? .earlier : .stored }
 
-    static var ofThread: CodingRules {
-        get { key.flatMap { CodingRules(rawValue: Int(bitPattern: pthread_getspecific($0))) } ?? .usual }
+    static var ofThread: CodingMode {
+        get { key.flatMap { CodingMode(rawValue: Int(bitPattern: pthread_getspecific($0))) } ?? .usual }
         set { if let key { pthread_setspecific(key, UnsafeRawPointer(bitPattern: newValue.rawValue)) } }
     }
 
@@ -45,13 +45,13 @@ package enum CodingRules: Int, Sendable {
     }
 
     /// Returns the rules that these replace.
-    package func enter() -> CodingRules {
+    package func enter() -> CodingMode {
         let outer = Self.ofThread
         if outer != self { Self.ofThread = self }
         return outer
     }
 
-    package func leave(to outer: CodingRules) { if outer != self { Self.ofThread = outer } }
+    package func leave(to outer: CodingMode) { if outer != self { Self.ofThread = outer } }
 
     func leniency(for use: CBOR.Use) -> CBORDecoder.Leniency {
         switch self {

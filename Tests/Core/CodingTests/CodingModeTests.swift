@@ -57,7 +57,7 @@ private struct Sheet: StateMachine, Codable {
 }
 
 @Suite("Exact coding, and the entries from before it")
-struct CodingRulesTests {
+struct CodingModeTests {
     private func convert<Value: Decodable>(_ value: some Encodable, to _: Value.Type) throws -> Value {
         try CodedValue.command(Value.self, from: CodedValue.message(value)[...])
     }
@@ -70,7 +70,30 @@ struct CodingRulesTests {
         }
         #expect(throws: RaftError.self) { try convert([1, 2], to: Data.self) }
         #expect(throws: RaftError.self) { try convert(Data(), to: [Int].self) }
-        #expect(try CodingRules.earlier.run { try convert(Data([1]), to: [Int].self) } == [1])
+        #expect(try CodingMode.earlier.run { try convert(Data([1]), to: [Int].self) } == [1])
+    }
+
+    @Test("A type that writes an array of bytes may read it element by element")
+    func ownBytes() throws {
+        struct Days: Codable, Equatable {
+            enum CodingKeys: CodingKey { case days }
+            var days: Set<UInt8> = [1, 2]
+            func encode(to encoder: any Encoder) throws {
+                var fields = encoder.container(keyedBy: CodingKeys.self)
+                try fields.encode(days.sorted(), forKey: .days)
+            }
+        }
+        #expect(try convert(Days(), to: Days.self) == Days())
+    }
+
+    @Test("A NaN is also refused in a wrapper that passes its encoder on")
+    func wrappedDecimal() throws {
+        struct Money: Codable {
+            var amount = Decimal.nan
+            func encode(to encoder: any Encoder) throws { try amount.encode(to: encoder) }
+        }
+        #expect(throws: EncodingError.self) { try encoded([Money()], as: .command) }
+        #expect(try !encoded([Money(amount: 1)], as: .command).isEmpty)
     }
 
     @Test("Null and missing keys throw what JSONDecoder throws")
@@ -119,7 +142,7 @@ struct CodingRulesTests {
         let error = #expect(throws: UnencodableValue.self) { try roundTrip(Decimal(90) / 0) }
         #expect(error?.reason.hasPrefix("price: it is not a number") == true)
         for price in [0, -1.5, .greatestFiniteMagnitude, .leastNonzeroMagnitude] as [Decimal] { try roundTrip(price) }
-        try CodingRules.earlier.run { try roundTrip(.nan) }
+        try CodingMode.earlier.run { try roundTrip(.nan) }
         #expect(try CodedValue.state(Decimal.self, from: CodedValue.state(Decimal.nan)).isNaN)
     }
 
