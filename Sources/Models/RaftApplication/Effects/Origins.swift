@@ -81,7 +81,7 @@ struct Origins: Sendable {
         guard let seed, let groupID else { return nil }
         if let inherited { return (inherited, 0) }
         guard let (timer, origin) = firing else { return (seed, 0) }
-        let value: any Encodable = (timer as? any PlacedTimer)?.withoutPlace ?? timer
+        let value: any Encodable & Sendable = (timer as? any PlacedTimer)?.withoutPlace ?? timer
         let digest = timerDigest ?? CodedValue.digest(of: value)
         timerDigest = digest
         return (SecretKey(low: groupID, high: origin), digest)
