@@ -1,7 +1,7 @@
 /// A question to a ``ReplicatedActor``, with its parameters as properties. It does not enter the log, and creates no actor.
 ///
 /// A waiting query is asked again after each change of its own actor, and every 5 s.
-public protocol ActorQuery<Target>: Codable, Sendable, ActorQueryForms {
+public protocol ActorQuery<Target>: Codable, Sendable {
     /// The actor that answers it.
     associatedtype Target: ReplicatedActor
     /// What the caller gets.
