@@ -101,7 +101,7 @@ struct LostPropertiesTests {
                 name = try decoder.container(keyedBy: CodingKeys.self).decode(String.self, forKey: .name)
             }
         }
-        struct Drawn: Codable {
+        struct Drawn: Quiet {
             let id: UUID
             var total = 0
             init(from decoder: any Decoder) throws {
@@ -109,7 +109,7 @@ struct LostPropertiesTests {
                 total = try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .total)
             }
         }
-        #expect(lost(in: Holder<Drawn>.self) == ["Drawn.id"])
+        #expect(lost(in: Drawn.self) == ["Drawn.id"])
         #expect(lost(in: Holder<Unwritten>.self) == ["Unwritten.coupon"])
         #expect(lost(in: Holder<Unread>.self) == ["Unread.coupon"])
     }

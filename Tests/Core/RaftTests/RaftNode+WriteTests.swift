@@ -222,7 +222,11 @@ struct RaftNodeWriteTests {
         let leftover = try #require(await leftovers.first { _ in true })
         job.cancel()
         try await node.leadership.transfer()
-        try await members.leaderFirst()[0].leadership.transfer(to: node.settings.id)
+        let others = members.nodes.filter { $0 !== node }
+        try await eventually("another leader") { others.contains { $0.status.role == .leader } }
+        let next = try #require(others.first { $0.status.role == .leader })
+        try await next.write(.init(0))
+        try await next.leadership.transfer(to: node.settings.id)
         #expect(try await leftover.value == [.leaderChanged, .leaderChanged, .leaderChanged])
         #expect(try await node.query { $0.total } == 101)
         await members.stop()

@@ -153,7 +153,9 @@ struct StoredShapeTests {
         let fits =
             old.roundTrips(through: new).allSatisfy { $0 == true } && !new.roundTrips(through: old).contains(false)
         let obstacles = ShapeComparison.obstacles(from: old.shape, to: new.shape, mayBeEarlier: false)
-        #expect(obstacles.isEmpty == fits, "from \(type(of: old)) to \(type(of: new)): \(obstacles)")
+        // These have the same bytes, but another meaning.
+        let dates = obstacles.filter { $0.hasSuffix("Double to Date") || $0.hasSuffix("Date to Double") }
+        #expect((obstacles == dates) == fits, "from \(type(of: old)) to \(type(of: new)): \(obstacles)")
         return fits
     }
 
