@@ -143,6 +143,25 @@ struct JSONDecodingTests {
         #expect(try CodedValue.json(Date.distantPast) == #""0001-01-01T00:00:00Z""#)
     }
 
+    @Test("A type that passes its coder to a date is read and written like that, and one with a Unix time is not")
+    func wrappedDates() throws {
+        struct Due: Codable {
+            let date: Date
+            init(from decoder: any Decoder) throws { date = try Date(from: decoder) }
+            func encode(to encoder: any Encoder) throws { try date.encode(to: encoder) }
+        }
+        struct UnixTime: Codable {
+            let date: Date
+            init(from decoder: any Decoder) throws { date = Date(timeIntervalSince1970: try Double(from: decoder)) }
+            func encode(to encoder: any Encoder) throws { try date.timeIntervalSince1970.encode(to: encoder) }
+        }
+        let text = #"["2027-01-31T09:30:00Z"]"#
+        #expect(refusal(of: "[1801387800]", as: [Due].self)?.contains("expected a time such as") == true)
+        #expect(try CodedValue.json(CodedValue.value([Due].self, fromJSON: text)) == text)
+        #expect(try CodedValue.json(CodedValue.value([UnixTime].self, fromJSON: "[1801387800]")) == "[1801387800.0]")
+        #expect(refusal(of: text, as: [UnixTime].self)?.contains("expected a number") == true)
+    }
+
     @Test("A whole number with a point, a decimal in a string and an offset without a colon are read")
     func usualForms() throws {
         let integers = try CodedValue.value([Int].self, fromJSON: "[2.0, -2.50e1, 1E3, -0.0, 9007199254740993.0]")

@@ -37,11 +37,29 @@ struct JSONNodeDecoder: Decoder {
         if type == Double.self { return exactCast(try number(Double.self)) }
         if type == Float.self { return exactCast(try number(Float.self)) }
         if let whole = type as? any FixedWidthInteger.Type { return try integer(whole) }
-        guard let readable = ReadableType(type) else { return try own(type) }
+        guard let readable = ReadableType(type) else {
+            return node.isTextOrNumber && ReadableType.wrapsDate(type) ? try wrappedDate(type) : try own(type)
+        }
         guard let coded = readable.codedForm(of: node), admits(as: readable) else {
             throw mismatch(readable.expectation)
         }
         return try JSONNodeDecoder(pass: pass, node: coded, codingPath: codingPath, target: type).own(type)
+    }
+
+    /// A type that passes its decoder to a `Date` asks for a number, but is read like that date.
+    private func wrappedDate<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        let value: Value
+        do { value = try own(type) } catch {
+            guard let seconds = ReadableType.date.codedForm(of: node),
+                let converted = try? JSONNodeDecoder(pass: pass, node: seconds, target: type).own(type),
+                ReadableType.codesAsDate(converted)
+            else { throw error }
+            return converted
+        }
+        if case .number = node.content, ReadableType.codesAsDate(value) {
+            throw mismatch(ReadableType.date.expectation)
+        }
+        return value
     }
 
     /// Decides about the forms that not every pass takes.
@@ -262,4 +280,11 @@ struct JSONNodeDecoder: Decoder {
 
 extension JSONNode {
     fileprivate var isNull: Bool { if case .null = content { true } else { false } }
+
+    fileprivate var isTextOrNumber: Bool {
+        switch content {
+        case .string, .number: true
+        default: false
+        }
+    }
 }

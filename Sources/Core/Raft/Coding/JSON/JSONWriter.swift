@@ -26,9 +26,11 @@ final class JSONWriter {
     /// Returns the text that the encoder writes instead of a value; nil if the value codes itself.
     @inline(never)
     func readableText<Value: Encodable>(for value: Value) -> String? {
-        let type = readableTypes[ObjectIdentifier(Value.self), default: ReadableType(Value.self)]
+        let type = readableTypes[
+            ObjectIdentifier(Value.self), default: ReadableType.wrapsDate(Value.self) ? .date : ReadableType(Value.self)
+        ]
         readableTypes.updateValue(type, forKey: ObjectIdentifier(Value.self))
-        guard style == .readable || type == .date else { return nil }
+        guard type == .date ? ReadableType.codesAsDate(value) : style == .readable else { return nil }
         switch type?.readableForm(of: value) {
         case .string(let text): return text
         case .number(let digits): return text(forNumber: digits)

@@ -23,6 +23,23 @@ enum ReadableType {
         }
     }
 
+    /// Whether the type has a `Date` and nothing else, so that it may pass its coder to that.
+    static func wrapsDate(_ type: Any.Type) -> Bool {
+        guard TypeField.Kind(of: type) == .structure else { return false }
+        let fields = TypeField.all(of: type)
+        return fields.count == 1 && (ReadableType(fields[0].type) == .date || wrapsDate(fields[0].type))
+    }
+
+    /// Whether a value of such a type has the bytes of its date. It then counts from 2001 too.
+    static func codesAsDate(_ wrapper: Any) -> Bool {
+        guard ReadableType(type(of: wrapper)) != .date else { return true }
+        guard let outer = wrapper as? any Encodable,
+            let inner = Mirror(reflecting: wrapper).children.first?.value as? any Encodable,
+            let bytes = try? CodedValue.message(outer)
+        else { return false }
+        return bytes == (try? CodedValue.message(inner)) && codesAsDate(inner)
+    }
+
     /// The readable form, for an error.
     var expectation: String {
         switch self {
