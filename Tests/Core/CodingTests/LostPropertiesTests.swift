@@ -101,7 +101,7 @@ struct LostPropertiesTests {
                 name = try decoder.container(keyedBy: CodingKeys.self).decode(String.self, forKey: .name)
             }
         }
-        struct Drawn: Quiet {
+        struct Drawn: Codable {
             let id: UUID
             var total = 0
             init(from decoder: any Decoder) throws {
@@ -109,9 +109,50 @@ struct LostPropertiesTests {
                 total = try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .total)
             }
         }
-        #expect(lost(in: Drawn.self) == ["Drawn.id"])
+        struct Owner: Codable { let drawn: Drawn }
+        #expect(lost(in: Holder<Drawn>.self) == ["Drawn.id"])
+        #expect(lost(in: Holder<Owner>.self) == ["Drawn.id"])
         #expect(lost(in: Holder<Unwritten>.self) == ["Unwritten.coupon"])
         #expect(lost(in: Holder<Unread>.self) == ["Unread.coupon"])
+    }
+
+    @Test("So is plain data without a conformance, unless it is rebuilt, marked or put back")
+    func plainData() {
+        struct Point { var x = 0, y = 0 }
+        struct Pricing {}
+        enum Phase: Int { case draft, paid }
+        struct Courier: Codable {
+            enum CodingKeys: CodingKey { case name }
+            var name = ""
+            var position = Point()
+            var route: [(x: Int, y: Int)] = []
+            var pricing = Pricing()
+            @Local var cached = Point()
+        }
+        struct Flat: Codable {
+            enum CodingKeys: CodingKey { case x, state }
+            var position = Point()
+            var phase = Phase.draft
+            init(from decoder: any Decoder) throws {
+                let fields = try decoder.container(keyedBy: CodingKeys.self)
+                position.x = try fields.decode(Int.self, forKey: .x)
+                phase = try fields.decode(String.self, forKey: .state) == "settled" ? .paid : .draft
+            }
+            func encode(to encoder: any Encoder) throws {
+                var fields = encoder.container(keyedBy: CodingKeys.self)
+                try fields.encode(position.x, forKey: .x)
+                try fields.encode(phase == .paid ? "settled" : "", forKey: .state)
+            }
+        }
+        struct Kept: Quiet {
+            enum CodingKeys: CodingKey { case total }
+            var total = 0
+            var origin = Point()
+            func localProperties() -> LocalProperties<Self> { LocalProperties { [origin] in $0.origin = origin } }
+        }
+        #expect(lost(in: Holder<Courier>.self) == ["Courier.position", "Courier.route"])
+        #expect(lost(in: Holder<Flat>.self) == [])
+        #expect(lost(in: Kept.self) == [])
     }
 
     @Test("Renamed keys, constants, rebuilt values and marked properties are accepted")

@@ -100,6 +100,28 @@ private struct Touchy: Codable {
     }
 }
 
+/// An enum that is stored as the position of its case.
+private protocol Positioned: Codable, CaseIterable, Equatable where AllCases == [Self] {}
+
+extension Positioned {
+    init(from decoder: any Decoder) throws { self = Self.allCases[try Int(from: decoder)] }
+    func encode(to encoder: any Encoder) throws { try (Self.allCases.firstIndex(of: self) ?? 0).encode(to: encoder) }
+}
+
+private struct Order<Phase: RawRepresentable<Int>>: Codable {
+    enum CodingKeys: CodingKey { case phase }
+    var phase: Phase?
+
+    init(from decoder: any Decoder) throws {
+        phase = Phase(rawValue: try decoder.container(keyedBy: CodingKeys.self).decode(Int.self, forKey: .phase))
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(phase?.rawValue, forKey: .phase)
+    }
+}
+
 extension Samples {
     /// The values within other types. The types of one inner list are releases of each other.
     fileprivate var nested: [[any Samples]] {
@@ -198,6 +220,20 @@ struct StoredShapeTests {
                 ])
         }
         #expect(obstacles(Status.self, Appended.self) == [])
+    }
+
+    @Test("So is one behind a coding of the program's own")
+    func insertedCaseWithOwnCoding() {
+        enum Status: Positioned { case new, paid }
+        enum Inserted: Positioned { case new, cancelled, paid }
+        enum Appended: Positioned { case new, paid, cancelled }
+        #expect(obstacles(Status.self, Inserted.self) == ["paid has the raw value 2 instead of 1"])
+        #expect(obstacles(Status.self, Appended.self) == [])
+
+        enum Phase: Int { case new, paid }
+        enum InsertedPhase: Int { case new, cancelled, paid }
+        #expect(
+            obstacles(Order<Phase>.self, Order<InsertedPhase>.self) == ["phase.paid has the raw value 2 instead of 1"])
     }
 
     @Test("At the same version, an addition or a rename can be taken back, but no key can be replaced")

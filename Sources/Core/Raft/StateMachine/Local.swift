@@ -6,12 +6,13 @@
 /// @Local var isVerbose = false
 /// ```
 ///
-/// A node does not start with an unmarked `var` that is `Codable`, unless it finds that decoding reads or rebuilds it. It looks
-/// for that with made-up values, so a property that is rebuilt only from special ones needs the mark too.
+/// A node does not start with an unmarked `var` that is `Codable` or plain data, unless it finds that decoding reads or rebuilds
+/// it. It looks for that with made-up values, so a property that is rebuilt only from special ones needs the mark too.
 ///
 /// A restore keeps what `init(from:)` rebuilds. Otherwise a state machine's own local properties keep the values with which the
-/// node was started, if they are `Codable` or plain values, and the machine has no `localProperties()`. Those of an actor or of a nested value get their default whenever it is decoded, on each member at another
-/// time, so no reply and no stored value may depend on them.
+/// node was started, if they are `Codable` or plain values, and the machine has no `localProperties()`. Those of an actor or of
+/// a nested value get their default whenever it is decoded, on each member at another time, so no reply and no stored value may
+/// depend on them.
 @propertyWrapper
 public struct Local<Value> {
     /// The value of the property.

@@ -77,7 +77,8 @@ struct LostProperties {
         let properties = StoredProperty<Root>.withConstants
         // A key without a property may stand for any of them.
         guard names.allSatisfy(properties.map(\.declaredName).contains) else { return [] }
-        return properties.filter { $0.isVariable && $0.couldBeCoded && !names.contains($0.declaredName) }.map(\.name)
+        let coded = properties.filter { $0.isVariable && $0.couldBeCoded && $0.type is any Codable.Type }
+        return coded.filter { !names.contains($0.declaredName) }.map(\.name)
     }
 
     /// False for a type that is `Codable` for another purpose, and writes its own bytes or snapshots.

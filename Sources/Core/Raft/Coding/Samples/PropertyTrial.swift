@@ -35,17 +35,23 @@ struct PropertyTrial<Root: Codable> {
         }
         let suspects = properties.filter { property in (unchanged + erratic).contains { $0.name == property.name } }
         let names = suspects.map(\.name)
+        // One that is read changes because of a value in it.
+        let unread = suspects.filter { property in
+            unchanged.contains { $0.name == property.name } || !trial.asks(for: property)
+        }
+        .map(\.name)
         // Without a suspect the loop has ended early.
-        guard trial.isConclusive || !suspects.contains(where: \.isVariable) else { return (names, nil) }
-        if trial.values.isEmpty { return (names, []) }
+        guard trial.isConclusive || !suspects.contains(where: \.isVariable) else { return (unread, nil) }
+        if trial.values.isEmpty { return (unread, []) }
         let lost = properties.filter { property in
             // Each member would make `let id = UUID()` anew.
             guard property.isVariable else {
                 return erratic.contains { $0.name == property.name } && trial.lists(property)
+                    && !trial.asks(for: property)
             }
             return names.contains(property.name) ? trial.loses(property) : trial.omits(property)
         }
-        return (names, lost.map(\.name))
+        return (unread, lost.map(\.name))
     }
 
     private mutating func draw(_ number: Int) -> Root? {
@@ -66,7 +72,8 @@ struct PropertyTrial<Root: Codable> {
 
     private func loses(_ property: Property) -> Bool {
         // A key that is read may be ignored on purpose, as that of a version is.
-        guard !samples.contains(where: { $0.askedKeys[property.declaredName] != nil }) else { return false }
+        guard !asks(for: property) else { return false }
+        guard property.type is any Codable.Type else { return hasNoOtherSource(property) }
         var isLost = false
         var isWritten = false
         for (number, original) in values.prefix(Self.minimumValueCount) {
@@ -83,6 +90,20 @@ struct PropertyTrial<Root: Codable> {
         guard lists(property) else { return isLost }
         // It has a key, and may be coded only after a tag that no sample has guessed.
         return isLost && (isWritten || !samples.contains(where: \.hasReadText))
+    }
+
+    /// No value can be put into a property that is not `Codable`. Any key of another name may stand for it.
+    private func hasNoOtherSource(_ property: Property) -> Bool {
+        let names = Set(Property.withConstants.map(\.declaredName))
+        let keys = samples.flatMap { $0.listedKeys.union($0.askedKeys.keys) }
+        guard !lists(property), names.isSuperset(of: keys) else { return false }
+        func isInferred(by machine: some StateMachine) -> Bool { machine.localProperties().isInferred }
+        guard let machine = values.first?.value as? any StateMachine else { return true }
+        return isInferred(by: machine)
+    }
+
+    private func asks(for property: Property) -> Bool {
+        samples.contains { $0.askedKeys[property.declaredName] != nil }
     }
 
     private func lists(_ property: Property) -> Bool {
@@ -133,8 +154,13 @@ struct PropertyTrial<Root: Codable> {
 }
 
 extension StoredProperty {
-    /// A `lazy` property is computed again.
-    var couldBeCoded: Bool { isStrong && type is any Codable.Type && !name.hasPrefix("$") }
+    /// A `lazy` property is computed again. Plain data lacks only a conformance.
+    var couldBeCoded: Bool {
+        guard isStrong, !name.hasPrefix("$"), !(type is any LocalMark.Type) else { return false }
+        func isEmpty<Value>(_: Value.Type) -> Bool { MemoryLayout<Value>.size == 0 }
+        if type is any Codable.Type { return true }
+        return isVariable && TypeShape.isPlainData(type) && !_openExistential(type, do: isEmpty)
+    }
 
     /// A property wrapper has the name of its property with an underscore.
     var declaredName: String { name.hasPrefix("_") ? String(name.dropFirst()) : name }
@@ -149,7 +175,12 @@ extension StoredProperty {
         func encode<Value: Encodable>(as _: Value.Type) -> [UInt8]? {
             value(as: Value.self, in: root).flatMap { try? CodedValue.message($0) }
         }
-        guard let type = type as? any Encodable.Type else { return nil }
+        func describe<Value>(as _: Value.Type) -> [UInt8] {
+            var text = ""
+            dump(value(as: Value.self, in: root), to: &text)
+            return Array(text.utf8)
+        }
+        guard let type = type as? any Encodable.Type else { return _openExistential(self.type, do: describe) }
         return encode(as: type)
     }
 }

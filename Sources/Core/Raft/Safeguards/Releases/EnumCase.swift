@@ -8,10 +8,23 @@ struct EnumCase: Equatable {
     /// Nil if the keys are no such enum.
     static func all<Key: CodingKey>(ofKeys _: Key.Type) -> [EnumCase]? { all(of: Key.self) { $0.stringValue } }
 
-    /// Nil unless the type is such an enum, and is decoded from its raw value.
-    static func all<Value: RawRepresentable>(ofRawValues _: Value.Type, _ probe: DecoderProbe) -> [EnumCase]? {
-        guard probe.firstRequest(of: Value.self) == .value(Value.RawValue.self) else { return nil }
-        return all(of: Value.self) { "\($0.rawValue)" }
+    /// Nil unless the type is such an enum.
+    static func all<Value: RawRepresentable>(ofRawValues _: Value.Type) -> [EnumCase]? {
+        all(of: Value.self) { "\($0.rawValue)" }
+    }
+
+    /// Nil unless the type is such an enum, and each case is written as one text or number.
+    static func all<Value: Encodable>(encodedBy _: Value.Type, _ probe: DecoderProbe) -> [EnumCase]? {
+        func stored(_ value: Value) -> String? {
+            guard let bytes = try? CodedValue.message(value) else { return nil }
+            return (try? CodedValue.message(String.self, from: bytes, isStrict: true))
+                ?? CodedValue.json(of: bytes[...])
+        }
+        guard let values = values(of: Value.self),
+            let texts = probe.answer("cases", of: Value.self, { values.compactMap(stored) }),
+            texts.count == values.count
+        else { return nil }
+        return zip(TypeField.all(of: Value.self), texts).map { EnumCase(name: $0.name, stored: $1) }
     }
 
     private static func all<Value>(of _: Value.Type, stored: (Value) -> String) -> [EnumCase]? {

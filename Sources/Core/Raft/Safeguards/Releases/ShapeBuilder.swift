@@ -55,11 +55,10 @@ struct ShapeBuilder {
     }
 
     private mutating func node(for type: Any.Type) -> Node {
-        guard type is any Decodable.Type, depth < Self.maximumDepth, shape.nodes.count < Self.maximumNodeCount else {
-            return Node(form: .unknown)
-        }
+        guard depth < Self.maximumDepth, shape.nodes.count < Self.maximumNodeCount else { return Node(form: .unknown) }
         depth += 1
         defer { depth -= 1 }
+        guard type is any Decodable.Type else { return node(forUncoded: type) }
         if let scalar = Self.scalar(type) { return scalar }
         if let container = type as? any StandardContainer.Type {
             let key = container.keyType.map { position(of: $0) }
@@ -149,12 +148,8 @@ struct ShapeBuilder {
     // MARK: Enums
 
     private mutating func node(forEnum type: Any.Type, _ request: FirstRequest) -> Node {
-        if case .value(let raw) = request, let type = type as? any RawRepresentable.Type,
-            let values = EnumCase.all(ofRawValues: type, probe)
-        {
-            var node = Node(form: .rawValues, parts: ["": position(of: raw)])
-            for value in values { node.fields[value.stored] = StoredShape.Field(name: value.name) }
-            return node
+        if case .value(let raw) = request, let values = cases(of: type, storedAs: raw) {
+            return node(for: values, storedAs: raw)
         }
         if case .keys(let keys) = request, let node = node(forCasesOf: type, keys) { return node }
         // An enum with its own coding may try one form after another, but it nearly always stores the values of its cases.
@@ -164,6 +159,30 @@ struct ShapeBuilder {
                 node.parts[".\(field.name).\(value.name)"] = position(of: value.type)
             }
         }
+        return node
+    }
+
+    private static func rawType<Value: RawRepresentable>(of _: Value.Type) -> Any.Type { Value.RawValue.self }
+
+    private func cases(of type: Any.Type, storedAs raw: Any.Type) -> [EnumCase]? {
+        if let type = type as? any RawRepresentable.Type, Self.rawType(of: type) == raw {
+            return EnumCase.all(ofRawValues: type)
+        }
+        guard let type = type as? any Encodable.Type else { return nil }
+        return EnumCase.all(encodedBy: type, probe)
+    }
+
+    /// The coding of another type nearly always stores such an enum as its raw value.
+    private mutating func node(forUncoded type: Any.Type) -> Node {
+        guard let type = type as? any RawRepresentable.Type, let values = EnumCase.all(ofRawValues: type) else {
+            return Node(form: .unknown)
+        }
+        return node(for: values, storedAs: Self.rawType(of: type))
+    }
+
+    private mutating func node(for values: [EnumCase], storedAs raw: Any.Type) -> Node {
+        var node = Node(form: .rawValues, parts: ["": position(of: raw)])
+        for value in values { node.fields[value.stored] = StoredShape.Field(name: value.name) }
         return node
     }
 
