@@ -1,3 +1,5 @@
+public import Raft
+
 /// A change to a ``ReplicatedActor``, with its parameters as properties. Implement one of the two forms of `apply`.
 ///
 /// `apply` runs on every replica and in every replay, so it must be deterministic. It cannot throw, because that would leave
@@ -5,7 +7,7 @@
 ///
 /// A trap in `allows` or in the coding of a call, including its JSON, counts as a trap in that call. For the decoder of
 /// a message between actors, and for `ActorReply.init`, the quarantine counts values instead of actors.
-public protocol ActorMessage<Target>: Codable, Sendable, ActorMessageForms {
+public protocol ActorMessage<Target>: Codable, Sendable, CommandForms, ActorCallForms {
     /// The actor that takes it.
     associatedtype Target: ReplicatedActor = PlainTarget
     /// Inferred: `Target` for an `apply` without a context, else `Never`. It keeps a message with neither form from compiling.
@@ -37,7 +39,6 @@ public protocol ActorMessage<Target>: Codable, Sendable, ActorMessageForms {
 }
 
 extension ActorMessage {
-    public static var isOpenToClients: Bool { true }
     public var requiredVersion: UInt32 { 0 }
 
     @inlinable

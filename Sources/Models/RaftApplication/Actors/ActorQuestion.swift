@@ -20,7 +20,8 @@ package struct ActorQuestion<Service: ActorService, Asked: ActorQuery>: Query, T
     package var topic: Topic { Topic(kind: Asked.Target.kind, id: id) }
 
     package func isAllowed(for caller: String) -> Bool {
-        Service.allows(
+        guard Asked.isOpenToClients else { return false }
+        return Service.allows(
             ActorCall(kind: Asked.Target.kind, id: id, name: Asked.name, message: query, isQuery: true, caller: caller))
     }
 

@@ -33,7 +33,7 @@ final class JSONCall: Sendable {
         kind = Asked.Target.kind
         name = Asked.name
         isQuery = true
-        isOpenToClients = true
+        isOpenToClients = Asked.isOpenToClients
         encode = { json, id, _ in
             let query = try CodedValue.value(Asked.self, fromJSON: json)
             return try CodedValue.message(ActorQuestion<Service, Asked>(query, of: id))
