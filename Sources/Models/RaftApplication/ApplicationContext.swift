@@ -22,13 +22,13 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// False for a command that was written before ``ReplicatedApplication/firstVersion``. The node stops if such a command reads the
     /// time, sets a timer or requests an effect, because members with the earlier program have done none of that.
     public var hasTime: Bool { misuse == nil }
-    /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, and for a
-    /// command of the program itself.
+    /// The identity of the client that has sent the command, such as `raft://prod/client/shop`. Nil for a timer, for a
+    /// command of the program itself, and without ``hasTime``.
     public private(set) var caller: String?
     /// Random numbers that are the same on every member and in every replay: `Int.random(in: 1...6, using: &context.random)`.
     ///
     /// They follow from a secret that the leader has put into the entry, so only those who can read the log can predict them.
-    /// That holds from cluster version 8 on.
+    /// That holds from cluster version 8 on, and only with ``hasTime``.
     public var random = RandomSource(seed: 0)
 
     /// The version of the cluster when the entry was written. This library changes what an entry does only from a new

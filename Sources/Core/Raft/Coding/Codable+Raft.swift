@@ -149,7 +149,7 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 /// Each snapshot is decoded once before it is stored. If that fails, would split a mutable object into two, or the state has
 /// more than 20,000 levels, there is no snapshot: the log is kept, and the node logs why.
 ///
-/// A property that is not coded keeps the value that it had at the start; see ``Local`` and ``localProperties()``.
+/// A property that could be coded but is not refuses the start, unless it is ``Local``. See also ``localProperties()``.
 extension StateMachine where Self: Codable & Sendable {
     public static var makesSnapshots: Bool { true }
     public mutating func snapshot() throws -> StateSnapshot {

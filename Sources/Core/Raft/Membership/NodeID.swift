@@ -1,4 +1,5 @@
-/// The id of a cluster member. The operator chooses it; it is above zero and must never be reused.
+/// The id of a cluster member. The operator chooses it; it is above zero. A removed member's id can return only with
+/// an empty data directory.
 ///
 /// An id identifies a member only *together with* its ``Incarnation``. A node that returns with an empty disk under an
 /// old id is a different node, and must not be able to vote twice in one term (R27).

@@ -128,7 +128,7 @@ public struct Configuration: Sendable {
     /// Committed entries that the state machine must skip, as if they were empty. Use it when a command stops every
     /// member at each start, because no version can decode it or `apply` throws: see `docs/operations/repair.md`.
     ///
-    /// The set must be the same on every member, and nothing checks that. Keep it until every member has a snapshot
+    /// The set must be the same on every member, or their states differ. Keep it until every member has a snapshot
     /// that covers the skipped entries. Never skip an entry that some member has already applied. A data directory can
     /// store the set: see `DataDirectory.skippedEntries()` in RaftStorage, and `raft log skip`.
     public var skippedEntries: Set<LogID> = []

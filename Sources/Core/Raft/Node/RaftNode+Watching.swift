@@ -62,8 +62,8 @@ extension RaftNode {
     /// Gains and losses always alternate. The first call is a gain, made immediately if the node already leads. If the
     /// node ends while it leads, the last call is a loss.
     ///
-    /// Use this for work that only one member should do. It does not guarantee exclusion: by the time of a call,
-    /// another node may already lead. If something must never happen twice, make it a command.
+    /// By the time of a call, another node may already lead. For work that only one member should do, use `whileLeader`,
+    /// whose writes end with its term.
     ///
     /// - Parameter body: Called on the node's loop, one call at a time. It must not block.
     /// - Returns: An observation that can cancel the calls. After a cancellation `body` may still be called once. The

@@ -92,6 +92,12 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         configuration.environment.appliedMembers = AppliedMembers(of: Machine.self)
         try configuration.environment.appliedMembers?.validate(applicationVersion: configuration.applicationVersion)
         try configuration.validate()
+        if given.store is any DurableLogStore, given.snapshots is MemorySnapshotStore {
+            throw RaftError(
+                .invalidConfiguration,
+                "a log on disk needs its snapshots on disk, or a restart loses the entries that they have replaced; pass a SnapshotDirectory, or nil"
+            )
+        }
         configuration = configuration.bounded
         if let window = bootstrap?.leaseWindow, let reason = configuration.unfitness(ofLeaseWindow: window) {
             throw RaftError(.invalidConfiguration, reason)
@@ -357,8 +363,6 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
 
         /// Sets whether a member is preferred as leader, may lead, or should never lead. Returns once the setting is
         /// committed. Leadership may move later; see ``LeadershipPreference``.
-        ///
-        /// Every member must run a version that supports preferences, because older versions cannot read the entry.
         ///
         /// - Throws: ``RaftError/Code/invalidConfiguration`` if no remaining voter could lead. Otherwise the same
         ///   errors as ``RaftNode/Membership/changeAddress(of:to:ifUnchangedSince:timeout:)``.

@@ -112,10 +112,18 @@ final class SnapshotBuilder: Sendable {
         let writer = try begin()
         do {
             if !front.isEmpty { try writer.write(front[...]) }
+            var failure: (any Error)?
             try source.view.write { bytes in
-                try check(number)
-                try writer.write(bytes)
+                do {
+                    try check(number)
+                    try writer.write(bytes)
+                } catch {
+                    failure = failure ?? error
+                    throw error
+                }
             }
+            // The program's code may have ignored it.
+            if let failure { throw failure }
             try check(number)
             let manifest = SnapshotManifest(
                 id: id, last: source.last, configuration: source.configuration, configurationID: source.configurationID,

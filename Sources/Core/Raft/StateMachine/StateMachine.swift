@@ -33,8 +33,8 @@ public protocol StateMachine: SendableMetatype, StateMachineForms {
     /// Applies one committed command.
     ///
     /// - Throws: If the state machine cannot continue, for example because its disk failed. The node then stops with this
-    ///   error as the reason. For a state in memory, the error counts as a trap: see `docs/library/traps.md`. To refuse a
-    ///   command, return an `Output` that says so.
+    ///   error as the reason. For a state in memory with snapshots, the error counts as a trap: see `docs/library/traps.md`.
+    ///   To refuse a command, return an `Output` that says so.
     mutating func apply(_ command: Command, at id: LogID) throws -> Output
 
     /// Applies a run of committed entries and appends one output for each command, in order. The default implementation
@@ -45,8 +45,8 @@ public protocol StateMachine: SendableMetatype, StateMachineForms {
     /// state by itself: see ``Configuration/comparesCodableStates``.
     ///
     /// Members that have applied the same entries must return the same value; members whose states differ should almost
-    /// certainly return different ones. The members compare their digests regularly, and the leader reports the members
-    /// that differ (``NodeStatus/differingMembers``).
+    /// certainly return different ones. The members compare their digests regularly. One that differs serves nothing
+    /// until it has a matching state; see ``NodeStatus/differingMembers``.
     ///
     /// The node reads this property after every 4096th entry, and about once a second while no commands arrive. It must
     /// be cheap to read, so update it with every command. It must not depend on the process, as `Hasher` does, nor on
@@ -61,8 +61,8 @@ public protocol StateMachine: SendableMetatype, StateMachineForms {
     /// The ``Configuration/applicationVersion`` from which ``applyMembers(_:at:)`` is called; nil for never.
     ///
     /// Use 0 if the first release of your program has that method. Otherwise use the new version of the release that adds
-    /// it: earlier entries then replay as before, and the calls begin once every member runs that release. Never change the
-    /// value afterwards.
+    /// it: earlier entries then replay as before, and the calls begin once every member runs that release. A start refuses
+    /// a later change of the value.
     static var appliesMembersFromVersion: UInt32? { get }
 
     /// Applies one committed configuration, in the log's order between the commands. It must be as deterministic as
@@ -209,16 +209,26 @@ extension StateMachine {
     public static var appliesMembersFromVersion: UInt32? { nil }
 
     public static var sessions: SessionSupport { .rebuilt }
-    public mutating func keptSessions() throws -> [SessionRecord] { [] }
+    public mutating func keptSessions() throws -> [SessionRecord] {
+        try Self.refuseKeptSessions(without: "keptSessions()")
+        return []
+    }
     public mutating func apply(
         _ batch: CommandBatch<Command>, into outputs: inout [Output], keeping changes: ([Output]) -> [SessionRecord]
     ) throws {
+        try Self.refuseKeptSessions(without: "apply(_:into:keeping:)")
         try apply(batch, into: &outputs)
     }
     public mutating func restore(
         _ contents: inout SnapshotContents, through last: LogID, sessions: [SessionRecord]
     ) throws {
+        try Self.refuseKeptSessions(without: "restore(_:through:sessions:)")
         try restore(&contents, through: last)
+    }
+
+    private static func refuseKeptSessions(without method: String) throws(RaftError) {
+        guard sessions == .kept else { return }
+        throw RaftError(.stateMachine, "\(Self.self) returns .kept from `sessions`, so it must implement \(method)")
     }
 
     /// Inlinable so that it is compiled in the module of the state machine, where the types are known. Here each append

@@ -7,7 +7,7 @@ public import Raft
 /// more than 8 MiB, costs one of each per part, and one more for a new segment.
 /// A change of term or vote costs two of each. Only a new segment needs
 /// free disk space. A write that finds none waits, together with all later ones, and is completed by a later call.
-public final class SegmentedLog: LogStore, @unchecked Sendable {
+public final class SegmentedLog: LogStore, DurableLogStore, @unchecked Sendable {
     // @unchecked: `extents` and `knownDamage` have locks; everything else that changes is touched only by open, write
     // and close, which LogStore promises to call one at a time, and by repairs on the loop of those calls.
 

@@ -62,6 +62,7 @@ final class AppliedSessions<Machine: StateMachine> {
 
     /// Refuses a state machine whose sessions a restart would lose. It does so at the first start, while the state is empty.
     func check(_ machine: inout Machine) throws(RaftError) {
+        if Machine.sessions == .kept, machine.lastApplied ?? .zero == .zero { _ = try keptTable(in: &machine) }
         guard Machine.sessions == .rebuilt, !machine.isInMemory else { return }
         throw RaftError(
             .stateMachine,
@@ -72,13 +73,15 @@ final class AppliedSessions<Machine: StateMachine> {
     /// Loads the sessions that a state machine has in its own files.
     func load(from machine: inout Machine) throws(RaftError) {
         guard Machine.sessions == .kept else { return }
-        do {
-            table = try SessionTable(try machine.keptSessions())
-        } catch {
-            throw RaftError(error, or: .stateMachine, "the sessions could not be read: ")
-        }
+        table = try keptTable(in: &machine)
         origin = Origin(index: machine.lastApplied?.index ?? 0, isStart: true)
         publish()
+    }
+
+    private func keptTable(in machine: inout Machine) throws(RaftError) -> SessionTable {
+        do { return try SessionTable(try machine.keptSessions()) } catch {
+            throw RaftError(error, or: .stateMachine, "the sessions could not be read: ")
+        }
     }
 
     /// Takes over the sessions of a snapshot that the state machine has restored.
