@@ -2521,7 +2521,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_request__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__heartbeat_request__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[36] =
+static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_descriptors[37] =
 {
   {
     "term",
@@ -2860,6 +2860,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "declares_change",
+    29,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__HeartbeatReply, declares_change),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "needed_state",
     40,
     PROTOBUF_C_LABEL_NONE,
@@ -2958,20 +2970,21 @@ static const ProtobufCFieldDescriptor raft__peer__v1__heartbeat_reply__field_des
 };
 static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] = {
   22,   /* field[22] = build */
-  30,   /* field[30] = capacity */
-  32,   /* field[32] = coded_digest_index */
+  31,   /* field[31] = capacity */
+  33,   /* field[33] = coded_digest_index */
+  28,   /* field[28] = declares_change */
   14,   /* field[14] = declines_leadership */
   24,   /* field[24] = difference */
   27,   /* field[27] = differing_field */
   25,   /* field[25] = differs_from_other_build */
   7,   /* field[7] = digest */
   6,   /* field[6] = digest_index */
-  33,   /* field[33] = digest_scope */
+  34,   /* field[34] = digest_scope */
   21,   /* field[21] = failed_links */
-  31,   /* field[31] = has_changed_zone */
+  32,   /* field[32] = has_changed_zone */
   19,   /* field[19] = has_last_applied */
   13,   /* field[13] = has_missing_peers */
-  29,   /* field[29] = is_backlogged */
+  30,   /* field[30] = is_backlogged */
   5,   /* field[5] = is_full */
   3,   /* field[3] = is_rejected */
   15,   /* field[15] = is_trapped */
@@ -2980,9 +2993,9 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   4,   /* field[4] = mark */
   16,   /* field[16] = measured_peers */
   12,   /* field[12] = missing_peers */
-  28,   /* field[28] = needed_state */
+  29,   /* field[29] = needed_state */
   26,   /* field[26] = offers_state */
-  35,   /* field[35] = pause_milliseconds */
+  36,   /* field[36] = pause_milliseconds */
   11,   /* field[11] = reached */
   2,   /* field[2] = round */
   17,   /* field[17] = round_trip_microseconds */
@@ -2990,20 +3003,20 @@ static const unsigned raft__peer__v1__heartbeat_reply__field_indices_by_name[] =
   9,   /* field[9] = takes_passed_on */
   0,   /* field[0] = term */
   23,   /* field[23] = unsealed_from */
-  34,   /* field[34] = wall_clock */
+  35,   /* field[35] = wall_clock */
   20,   /* field[20] = write_milliseconds */
   8,   /* field[8] = zone */
 };
 static const ProtobufCIntRange raft__peer__v1__heartbeat_reply__number_ranges[7 + 1] =
 {
   { 1, 0 },
-  { 40, 28 },
-  { 50, 29 },
-  { 60, 31 },
-  { 80, 32 },
-  { 85, 34 },
-  { 175, 35 },
-  { 0, 36 }
+  { 40, 29 },
+  { 50, 30 },
+  { 60, 32 },
+  { 80, 33 },
+  { 85, 35 },
+  { 175, 36 },
+  { 0, 37 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
 {
@@ -3013,7 +3026,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__heartbeat_reply__descriptor =
   "Raft__Peer__V1__HeartbeatReply",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__HeartbeatReply),
-  36,
+  37,
   raft__peer__v1__heartbeat_reply__field_descriptors,
   raft__peer__v1__heartbeat_reply__field_indices_by_name,
   7,  raft__peer__v1__heartbeat_reply__number_ranges,

@@ -55,6 +55,17 @@ private struct Talkative: Quota {
     }
 }
 
+private struct Silent: Quota {
+    static let messages: [any ActorMessage<Self>.Type] = [Use.self]
+    var left = 100
+
+    struct Use: ActorMessage {
+        static let name = "use"
+        var count: Int
+        func apply(to quota: inout Silent) {}
+    }
+}
+
 private struct Mute: Quota {
     static let messages: [any ActorMessage<Self>.Type] = []
     var left = 100
@@ -134,8 +145,9 @@ struct ReleaseOutlineTests {
         #expect(objections(WithBonus.self, after: FirstQuota.self).contains("bonus = 20 instead of absent"))
         #expect(objections(Renamed.self, after: FirstQuota.self).contains("left is renamed or removed"))
         #expect(
-            objections(Strict.self, after: FirstQuota.self)
-                == "in message use of quota, reason is new, and not optional")
+            objections(Strict.self, after: Silent.self) == "in message use of quota, reason is new, and not optional")
+        #expect(objections(Silent.self, after: Talkative.self).contains("use of quota has become Void"))
+        #expect(objections(Talkative.self, after: Silent.self).contains("use of quota is no longer Void"))
         #expect(objections(Talkative.self, after: FirstQuota.self).hasPrefix("in the reply to message use of quota, "))
         #expect(objections(Late.self, after: FirstQuota.self).contains("needs a version above 1"))
         #expect(objections(Late.self, after: MigratedQuota.self).contains("to version 1 is new"))
@@ -183,6 +195,22 @@ struct ReleaseOutlineTests {
         #expect(outline(2, "a").objections(to: outline(1, "a").encoded) == [])
         #expect(outline(1, "b").objections(to: outline(1, "a").encoded) == [])
         #expect(outline(2, "b").objections(to: outline(1, "a").encoded)?.count == 1)
+    }
+
+    @Test("`appliesMembersFromVersion` can only be added with a new version")
+    func membersVersion() {
+        struct Roll: StateMachine, Codable {
+            static let appliesMembersFromVersion: UInt32? = 2
+            var limit: Int
+            func apply(_ command: Reminders.Command, at id: LogID) {}
+            func applyMembers(_ members: ClusterConfiguration, at id: LogID) {}
+        }
+        func outline<Machine: StateMachine>(_: Machine.Type, _ version: UInt32) -> ReleaseOutline {
+            ReleaseOutline(machine: Machine.self, initial: nil, version: version, build: "\(Machine.self)")
+        }
+        #expect(outline(Roll.self, 2).objections(to: outline(Limited.self, 1).encoded) == [])
+        #expect(outline(Roll.self, 2).objections(to: outline(Limited.self, 2).encoded)?.count == 1)
+        #expect(outline(Limited.self, 3).objections(to: outline(Roll.self, 2).encoded)?.count == 1)
     }
 
     @Test("Shapes are compared within collections and cases, by their stored names")

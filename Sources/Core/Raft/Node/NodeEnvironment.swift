@@ -31,6 +31,8 @@ package struct NodeEnvironment: Sendable {
     package var leadsAfterApplying: LogIndex = 0
     /// Nil if replays are not checked, and a stop makes no snapshot.
     package var replayCheck: ReplayCheck?
+    /// Nil if the program has no ``ReleaseOutline``.
+    package var shapes: ShapeCheck?
     /// Whether a ``Rehearsal`` replays entries that a snapshot covers. A developer changes all members at once, and often.
     package var rehearsesRecentEntries = true
     /// Whether this is the replay for a recovery. The new generation seals anew.

@@ -80,6 +80,8 @@ public struct NodeStatus: Sendable {
     public var differingMembers: [NodeID] = []
     /// Why the cluster takes no writes after members have differed, with the ways on; nil if it takes them.
     public var writeStop: String?
+    /// Whether no other member may have the state that answered. It stays as it was when this node last led.
+    var mayHoldOnlyState = false
     /// Nil unless this node is closed.
     package var difference: StateDifference?
     /// Where the last state that a repair has replaced here differed.

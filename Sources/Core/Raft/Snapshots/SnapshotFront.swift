@@ -1,17 +1,20 @@
 /// What a snapshot holds before the state machine's state. ``SnapshotManifest/sessionBytes`` is its length.
 ///
-/// Without `seals` it is the table alone, which begins with its version, 1. Otherwise: u8 2 · u32 length · `seals` · the table.
+/// Without `seals` and `shapes` it is the table alone, which begins with its version, 1. docs/reference/formats.md has the layout.
 struct SnapshotFront: Sendable {
     private static let version: UInt8 = 2
 
     var sessions: SessionTable
     /// An encoded ``SealLedger``.
     var seals: [UInt8] = []
+    /// See ``RecordedShapes``.
+    var shapes: [UInt8] = []
 
     var encoded: [UInt8] {
-        guard !seals.isEmpty else { return sessions.encoded }
+        guard !seals.isEmpty || !shapes.isEmpty else { return sessions.encoded }
         var bytes = [Self.version]
         bytes.put(counted: seals)
+        bytes.put(counted: shapes)
         return bytes + sessions.encoded
     }
 }
@@ -24,6 +27,7 @@ extension SnapshotFront {
         }
         var rest = ByteReader(bytes.dropFirst(), of: "front of a snapshot")
         let seals = Array(try rest.takeCounted())
-        self.init(sessions: try SessionTable(decoding: Array(rest.rest)), seals: seals)
+        let shapes = Array(try rest.takeCounted())
+        self.init(sessions: try SessionTable(decoding: Array(rest.rest)), seals: seals, shapes: shapes)
     }
 }

@@ -333,6 +333,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             try traps.runOnState(.savingState) { try rules.run { try state.write(to: sink) } }
         }
         var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
+        if !isEmpty { front.shapes = seals.encodedShapes }
         if clusterVersion >= .seals, !settings.environment.isRecovery {
             front.seals = seals.encoded(through: lastApplied, hasMessages: takeSentMessages != nil)
         }
@@ -379,12 +380,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             // The pause is long, because each attempt fills the disk.
             return awaitRoom(
                 for: "\(manifest)", error, .seconds(10), then: .restore(manifest, result, installs: installs))
-        } catch  where isClosedProgram {
+        } catch  where isClosedProgram && seals.misfit == nil {
             // A later build may have written it. This member's vote is still needed.
             let text = "cannot restore the state that matches; update this member: \(error)"
             return gate.close(for: StateDifference(text), telling: node)
         } catch {
-            return fail(RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
+            return fail(seals.misfit ?? RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
         }
         if shortage != nil { endShortage() }
         failureOfWrongState = nil
@@ -405,6 +406,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
         contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
         let front = try contents.takeFront()
+        try seals.checkShapes(in: front, settings)
         let table = front.sessions
         try CodingMode(storedAt: contents.clusterVersion).run {
             try traps.runOnState(.restoringState) {
@@ -538,8 +540,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             let text = reason(error, first.firstIndex, through.index)
             if gate.isOutvoted, settings.sealsAnswers, builder != nil {
                 failureOfWrongState = RaftError(.stateMachine, text)
+                node.post(.local(.seals(.stuck(after: lastApplied))))
             } else {
-                fail(RaftError(.stateMachine, text + (contain(error, in: entries) ?? "")))
+                failAtCommand(text, error, in: entries)
             }
             return
         }
@@ -581,7 +584,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             }
             seals.forget(through: raise?.id.index ?? lastApplied)
         }
-        seals.readNotes(in: entries, of: self)
+        if seals.readNotes(in: entries, of: self) { digester.digest(isUrgent: true, in: self) }
+        if let misfit = seals.misfit { fail(misfit) }
         seals.report(to: node)
         if seals.copyThrough > 0 { replayChecker?.noteWriteStop(through: seals.copyThrough) }
     }
@@ -743,6 +747,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 try restore(manifest, from: store)
                 return manifest.last
             } catch {
+                if let misfit = seals.misfit { throw misfit }
                 failures.append(error)
                 start.findings.withLock {
                     $0.unusable.append(manifest.id)
@@ -851,17 +856,19 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             "entry \(id) is not a command that this node can decode: \(error). Run the version that wrote it, or a later one. Skipping it loses a write that may have been acknowledged. If no version can decode it, skip it on every member: see \"An entry that stops every member\" in docs/operations/repair.md"
     }
 
-    /// Treats an error of `apply` like a trap, and returns what follows from that. Nil if the error may come from the state
-    /// machine's files, or from the check of a start, which must change nothing. Also without snapshots, because no entry
-    /// is passed over then.
-    private func contain(_ error: any Error, in entries: [EntryBatch]) -> String? {
-        guard let traps, hasStarted, builder != nil, let id = failedCommand.id, failedCommand.isDecoded,
-            machine.isInMemory,
-            let batch = entries.first(where: { $0.firstIndex <= id.index && id.index <= $0.lastIndex })
-        else { return nil }
-        traps.recordError(error, at: batch[id.index.distance(above: batch.firstIndex)], of: Machine.Command.self)
-        return
-            ". That counts as a trap, so start the node again: see docs/library/traps.md. To refuse a command, return an output that says so"
+    /// Treats an error of `apply` like a trap, unless it may come from the state machine's files, or from the check of a start,
+    /// which must change nothing. Nor without snapshots, because no entry is passed over then.
+    private func failAtCommand(_ text: String, _ error: any Error, in entries: [EntryBatch]) {
+        guard let traps, hasStarted, builder != nil, failedCommand.isDecoded, machine.isInMemory,
+            let entry = failedCommand.id.flatMap({ entries.entry(at: $0.index) })
+        else { return fail(RaftError(.stateMachine, text)) }
+        traps.recordError(error, at: entry, of: Machine.Command.self)
+        let reason = RaftError(
+            .stateMachine,
+            "\(text). That counts as a trap, so start the process again: see docs/library/traps.md. To refuse a command, return an output that says so"
+        )
+        fail(reason)
+        traps.ledger.onThrownError(reason)
     }
 
     /// Leaves out the entries that are skipped or passed over, and fails their callers.

@@ -1,7 +1,7 @@
 package import Raft
 
 /// The file `release` in a data directory: what the program that has last started on it stores.
-package struct ReleaseFile {
+package struct ReleaseFile: Sendable {
     private static let title = Array("RAFTREL1".utf8)
 
     package let path: String
@@ -25,6 +25,12 @@ package struct ReleaseFile {
 
     package func write(_ outline: [UInt8]) throws(RaftError) {
         try fileSystem.replace(path, with: Self.sealed(outline))
+    }
+
+    package func remove() throws(RaftError) {
+        guard try fileSystem.kind(of: path) != nil else { return }
+        try fileSystem.remove(path)
+        try fileSystem.syncDirectory(parentDirectory(of: path))
     }
 
     private static func sealed(_ outline: [UInt8]) -> [UInt8] {

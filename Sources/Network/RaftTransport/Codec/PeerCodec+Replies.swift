@@ -128,6 +128,7 @@ extension PeerCodec {
         body.build = state.build
         body.unsealed_from = state.unsealedFrom?.rawValue ?? 0
         body.differs_from_other_build = state.difference?.isFromOtherBuild == true ? 1 : 0
+        body.declares_change = state.declaresChange ? 1 : 0
         body.offers_state = state.isOffered ? 1 : 0
         var difference = state.difference.map { Array($0.text.utf8CString) } ?? []
         var field = state.field.map { Array($0.cut(toBytes: StateDifference.maximumTextBytes).utf8CString) } ?? []
@@ -146,6 +147,7 @@ extension PeerCodec {
         let difference = ProtobufCodec.string(body.difference)
         if !difference.isEmpty { report.difference = StateDifference(difference) }
         report.difference?.isFromOtherBuild = body.differs_from_other_build != 0
+        report.declaresChange = body.declares_change != 0
         report.isOffered = body.offers_state != 0
         let field = ProtobufCodec.string(body.differing_field)
         if !field.isEmpty { report.field = field.cut(toBytes: StateDifference.maximumTextBytes) }

@@ -9,8 +9,10 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
     package let host: GroupHost<Machine>
     package let replicas: LocalReplicas<Engine>
     package let backups: HostBackupService<Machine>
-    /// Yields the error after which the host must stop: its log cannot be written, or a restore has superseded it.
+    /// Yields the error after which the host must stop: its log cannot be written, a restore has superseded it, its program
+    /// does not fit the data, or `apply` has thrown an error that counts as a trap.
     let failures: AsyncStream<RaftError>
+    private let failed: AsyncStream<RaftError>.Continuation
     let resources: any HostResources
     let callMonitor: CallMonitor?
     private let clients: GroupClientService<Engine>
@@ -22,6 +24,8 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
     private let calls: HostCalls
     /// Nil without actors. Set when the release is checked, before any replica starts.
     private let readers = Locked<MessageReaders?>(nil)
+    /// Set at the same time.
+    private let shapes = Locked<ShapeCheck?>(nil)
 
     var messageReaders: MessageReaders? { readers.withLock { $0 } }
 
@@ -91,6 +95,7 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         let (failures, failed) = AsyncStream.makeStream(of: RaftError.self)
         self.resources = resources
         self.failures = failures
+        self.failed = failed
         host = try GroupHost(
             configuration, template: template, hosts: settings.hosts, directory: services.directory,
             network: resources.network, loops: resources.loops, seed: settings.system.randomNumber(), logger: logger,
@@ -98,13 +103,15 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         template.environment.traps?.onTrap.set { [weak host] in
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
+        template.environment.traps?.onThrownError.set { failed.yield($0) }
         replays = HostReplayChecks(services)
         calls = HostCalls(from: host, resources.dial)
         replicas = LocalReplicas(makeClientLoop: resources.makeClientLoop) {
-            [replays, readers, weak host] plan throws(RaftError) in
+            [replays, readers, shapes, weak host] plan throws(RaftError) in
             var configuration = plan.configuration
             configuration.environment.isOnHostOfDrill = host?.generation.isDrill == true
             configuration.environment.messageReaders = readers.withLock { $0 }
+            configuration.environment.shapes = shapes.withLock { $0 }
             configuration.environment.replayCheck = replays.check(of: plan.incarnation)
             configuration.environment.secretNumber = settings.system.randomNumber
             return try Engine(
@@ -141,13 +148,14 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         let listed = services.settings.hosts.filter { $0.key != host.id }
         let others = asksOthers ? await outlines(of: listed) : [:]
         check.noteNewMessages(beside: others)
+        let hasData = !host.log.contents.replicas.isEmpty
         let result: Result<Void, RaftError>? = await resources.wait { [check] done in
             resources.loops.disk.post(
                 Block { [host, replays] in
                     do throws(RaftError) {
                         try host.loadSkippedEntries()
                         try check.run(
-                            on: host.storedReplicas(replays.check), hasData: !host.log.contents.replicas.isEmpty,
+                            on: host.storedReplicas(replays.check), hasData: hasData,
                             beside: others, logger: logger)
                         done(.success(()))
                     } catch {
@@ -159,6 +167,8 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         guard let result else { throw RaftError(.stopped, "host \(host.id) has stopped") }
         try result.get()
         check.accept()
+        let shapeCheck = check.shapeCheck(hasData: hasData) { [failed] in failed.yield($0) }
+        shapes.withLock { $0 = shapeCheck }
         let own = ReleaseResponse(outline: check.encoded).encoded
         let watch = MessageReaders(check.outline).map { ReleaseWatch($0, of: host, calls) }
         resources.serve(HostMethods.release) { call in

@@ -49,10 +49,10 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
             var checked = server.checkingReplay(StateFingerprint.of)
             if !(Machine.self is WitnessMachine.Type) {
                 let check = ReleaseCheck(of: Engine.self, initial: machine, settings) { logger.warning("\($0)") }
-                try check.run(
-                    on: server.storedReplicas(machine, checked), hasData: server.recovered.last != .zero, logger: logger
-                )
+                let hasData = server.recovered.last != .zero
+                try check.run(on: server.storedReplicas(machine, checked), hasData: hasData, logger: logger)
                 withdraw = record(check, in: settings.directory)
+                checked.environment.shapes = check.shapeCheck(hasData: hasData)
                 checked.environment.messageReaders = MessageReaders(check.outline)
             }
             checked.environment.secretNumber = settings.system.randomNumber

@@ -80,18 +80,32 @@ package struct ReleaseCheck: Sendable {
         }
     }
 
+    /// Returns the check of what the replicas find in their snapshots and logs.
+    ///
+    /// - Parameter onMisfit: hears that the program must end.
+    package func shapeCheck(hasData: Bool, onMisfit: @escaping @Sendable (RaftError) -> Void = { _ in }) -> ShapeCheck {
+        ShapeCheck(outline, isNewDirectory: earlier == nil || !hasData) { [file = settings.releaseFile, warn] misfit in
+            // The next start must compare again, and a corrected program need not fit this one.
+            do throws(RaftError) { try file.remove() } catch {
+                warn("remove \(file.path) before the next start: \(error.message)")
+            }
+            onMisfit(misfit)
+        }
+    }
+
     /// Takes ``accept()`` back after a start that was refused, so that the next program is compared with one that has run.
     func withdraw() {
         guard let earlier, earlier != encoded else { return }
-        do { try settings.releaseFile.write(earlier) } catch {
+        do {
+            if try settings.releaseFile.read() != nil { try settings.releaseFile.write(earlier) }
+        } catch {
             warn("cannot restore the record of the last program that has run: \(error.message)")
         }
     }
 
     private func compareOutlines(hasData: Bool, hosts: [NodeID: [UInt8]]) throws(RaftError) {
         try judge(outline.flaws(after: earlier, hasData: hasData), "this program has a fault", remedy: "Correct it")
-        let remedy =
-            "Keep the type, and add optional properties without a value, or a migration. To start all the same, set acceptsChangedReplay"
+        let remedy = ReleaseOutline.remedyForChange
         if let earlier, isNewProgram {
             let wasUnchecked = ReleaseOutline.hasDeferredChecks(earlier)
             let other = wasUnchecked ? "an earlier one" : "the last one"
@@ -101,7 +115,7 @@ package struct ReleaseCheck: Sendable {
                 : "Nothing was changed, so that one still starts"
             try judge(
                 outline.objections(to: earlier) ?? [], "this program does not fit \(other) on \(settings.directory)",
-                remedy: "\(state). \(remedy), or remove the file `release`")
+                remedy: "\(state). \(remedy)")
         }
         for (host, other) in hosts.sorted(by: { $0.key < $1.key }) where !outline.isSame(as: other) {
             try judge(

@@ -73,8 +73,8 @@ final class StopChecker {
     }
 
     private func committed(_ note: SealNote, at id: LogID) {
-        lastNote = id.index
         switch note {
+        case .digest, .shapes: return
         case .seal(let seal): ledger.committed(seal, at: id)
         case .resume: stop = nil
         case .stop(let begun):
@@ -82,6 +82,7 @@ final class StopChecker {
             stopCount += 1
             if begun.end == .copy { ledger.accepted(at: id) }
         }
+        lastNote = id.index
     }
 
     // MARK: Stops

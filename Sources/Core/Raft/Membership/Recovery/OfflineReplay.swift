@@ -91,14 +91,15 @@ package enum OfflineReplay {
     ) throws -> SnapshotManifest {
         var machine = machine
         var contents = SnapshotContents(snapshot)
-        let sessions = try contents.takeFront().sessions
+        let stored = try contents.takeFront()
+        let sessions = stored.sessions
         let rules = CodingMode(storedAt: contents.clusterVersion)
         try rules.run { try machine.restore(&contents, through: snapshot.manifest.last, sessions: sessions.records) }
         // Read what the state machine has left unread: the checksum of the whole is verified at the end.
         while try contents.next() != nil {}
         var manifest = snapshot.manifest
         guard let writer else { return manifest }
-        let front = sessions.encoded
+        let front = SnapshotFront(sessions: sessions, shapes: stored.shapes).encoded
         if !front.isEmpty { try writer.write(front[...]) }
         try rules.run { try machine.snapshot().write { try writer.write($0) } }
         manifest.sessionBytes = UInt64(front.count)

@@ -142,6 +142,7 @@ extension LeaderRules {
         (status.repairs, status.takenBack) = (membershipWork.repairs, membershipWork.takenBack)
         status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
         status.differingMembers = differingMembers(state)
+        status.mayHoldOnlyState = mayHoldOnlyState(state)
     }
 
     /// The members that are closed, or whose digests differ.

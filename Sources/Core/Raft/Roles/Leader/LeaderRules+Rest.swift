@@ -79,7 +79,7 @@ extension LeaderRules {
 
     /// Whether there is nothing that a later heartbeat would do.
     private func isIdle(_ state: borrowing NodeState) -> Bool {
-        guard state.repair == nil, state.seals.stop == nil, !hasUnsealedAnswers(state),
+        guard state.repair == nil, state.seals.stop == nil, !hasUnsealedAnswers(state), !owesShapes(state),
             progress.allSatisfy({ $0.facts.neededState == nil })
         else { return false }
         // Heartbeats carry the verdict, and bring the digests that it needs.

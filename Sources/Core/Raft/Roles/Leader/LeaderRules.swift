@@ -160,7 +160,7 @@ struct LeaderRules: RoleRules {
             effects.add(.fail([proposal.call], state.notLeader()))
         } else if let trap = state.room.trap, !proposal.isNote {
             effects.add(.fail([proposal.call], trap))
-        } else if state.repair != nil || state.seals.copyThrough > 0 || sealing.noted != nil,
+        } else if state.repair != nil || state.seals.copyThrough > 0 || sealing.noted != nil || state.isLeaving,
             let error = refusal(forDifference: proposal, state)
         {
             effects.add(.fail([proposal.call], error))
@@ -293,6 +293,8 @@ struct LeaderRules: RoleRules {
         }
         sealAnswers(state, &effects)
         repairStates(&state, &effects)
+        askForDigests(&state, &effects)
+        logShapes(&state, &effects)
         renewRequestOfPushes(&state)
         handOverIfOutranked(state, &effects)
         state.compareState(&effects)

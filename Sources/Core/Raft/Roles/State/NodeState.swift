@@ -139,6 +139,10 @@ struct NodeState: ~Copyable, Sendable {
     /// The callers of a stop that waits for a leadership transfer.
     var stopRequests: [PendingCompletion] = []
     var isStopping = false
+    /// See ``SealEvent/leaving``.
+    var isLeaving = false
+    /// See ``SealEvent/stuck(after:)``. Nil from the next replacement of the state on.
+    var stuckAfter: LogIndex?
     /// The callers of entries that a successor commits.
     var handedOver = HandedOverCalls()
     /// The caller that created this cluster, until the first entry is durable.
@@ -563,6 +567,8 @@ extension NodeState {
         effects.add(.installSnapshot(manifest))
         failHandedOver(&effects)
         traces.removeAll()
+        applying.removeAll()
+        applyingBytes = 0
         applyOrdered = manifest.last.index
     }
 

@@ -31,7 +31,7 @@ struct StepInvariants: Sendable {
         }
         if now.commitIndex < commitIndex { return "commitIndex went back from \(commitIndex) to \(now.commitIndex)" }
         if now.lastApplied < lastApplied { return "lastApplied went back from \(lastApplied) to \(now.lastApplied)" }
-        if now.applyOrdered < applyOrdered {
+        if now.applyOrdered < now.stuckAfter ?? applyOrdered {
             return "applyOrdered went back from \(applyOrdered) to \(now.applyOrdered)"
         }
         if now.lastApplied > now.applyOrdered { return "entry \(now.lastApplied) was applied without an order" }

@@ -48,7 +48,7 @@ extension NodeState {
     /// The entry that a snapshot must include to replace the state; nil if none is wanted at the moment.
     var neededState: LogIndex? {
         guard repair == .waiting, snapshots.isEnabled, snapshots.building == nil else { return nil }
-        return max(applyOrdered, snapshots.newest?.last.index ?? 0, 1)
+        return max(stuckAfter ?? applyOrdered, snapshots.newest?.last.index ?? 0, 1)
     }
 
     func isRepaired(by manifest: SnapshotManifest) -> Bool { neededState.map { manifest.last.index >= $0 } ?? false }
@@ -71,6 +71,7 @@ extension NodeState {
 
     mutating func endRepair(_ effects: inout Effects) {
         let isAccepted = repair.take() == .accepting
+        stuckAfter = nil
         difference = nil
         if let call = acceptance.take() {
             let text = "node \(me) has got a matching state from another member, so nothing was accepted"

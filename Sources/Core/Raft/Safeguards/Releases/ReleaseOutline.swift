@@ -29,6 +29,8 @@ package struct ReleaseOutline: @unchecked Sendable {
         var origin: ShapeOrigin?
         /// What earlier releases have recorded for the subjects whose probes have failed, oldest first. Nil if there is nothing.
         var keptShapes: [String: [KeptShape]]?
+        /// The ``StateMachine/appliesMembersFromVersion``; the greatest number for never. Nil in a record of 0.8.0.
+        var membersVersion: UInt32?
     }
 
     struct KeptShape: Codable, Equatable {
@@ -72,6 +74,8 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     /// If false, no decoder is examined, so the types of the program stay unchecked.
     @TaskLocal package static var mayFork = true
+    package static let remedyForChange =
+        "Keep the type, and add optional properties without a value, or a migration. If stored values and replies keep their meaning, set acceptsChangedReplay"
     private static let maximumStateBytes = 64 << 10
     private static let maximumKeptShapeCount = 8
 
@@ -101,6 +105,11 @@ package struct ReleaseOutline: @unchecked Sendable {
 
     package var encoded: [UInt8] { (try? CodedValue.message(record)) ?? [] }
 
+    /// An outline with only the version and the shapes.
+    var encodedShapes: [UInt8] {
+        (try? CodedValue.message(Record(version: record.version, build: "", storedShapes: record.storedShapes))) ?? []
+    }
+
     /// Whether the other outline says the same. An update of a shared library alone makes no new program.
     package func isSame(as other: [UInt8]) -> Bool {
         guard var other = Self.record(other) else { return false }
@@ -121,6 +130,7 @@ package struct ReleaseOutline: @unchecked Sendable {
         // Sessions store outputs, and the leader sends them to other members and to clients.
         if OutputCodec<Machine.Output>.found != nil { types[Self.output] = Machine.Output.self }
         add(migrations, as: Self.machine)
+        record.membersVersion = Machine.appliesMembersFromVersion ?? .max
         guard Machine.sessions != .kept, Machine.makesSnapshots else { return }
         add(Machine.self, as: Self.machine)
         guard let machine, let state = machine as? any Codable, TypeShape.isIndependentCopy(state) else { return }
@@ -314,8 +324,24 @@ package struct ReleaseOutline: @unchecked Sendable {
             types.keys.sorted().map { ($0, changesOfShape(of: $0, since: other, probe)) }
         }
         for (subject, texts) in changes { found += texts.map { Objection(text: "in \(subject), \($0)") } }
+        if let own = record.membersVersion, let earlier = other.membersVersion, own != earlier,
+            min(own, earlier) <= other.version
+        {
+            let remedy =
+                earlier <= other.version ? "keep it at \(earlier)" : "it needs a version above \(other.version)"
+            found.append(Objection(text: "appliesMembersFromVersion has changed; \(remedy)"))
+        }
+        found += messages.compactMap { changeOfVoidReply(to: $0, since: other) }
         if other.version == record.version { found += messages.compactMap { forgottenVersion(of: $0, since: other) } }
         return found
+    }
+
+    /// A `Void` reply has no shape.
+    private func changeOfVoidReply(to message: String, since other: Record) -> Objection? {
+        let reply = Self.subject(ofReplyTo: message)
+        guard other.storedShapes?[message] != nil, other.lists(reply) != record.lists(reply) else { return nil }
+        let change = record.lists(reply) ? "is no longer Void" : "has become Void"
+        return Objection(text: "\(reply) \(change); add a message with another name")
     }
 
     /// Only a warning, because all hosts may be restarted together, or the version may not be in use yet.

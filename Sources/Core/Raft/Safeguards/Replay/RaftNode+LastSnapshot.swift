@@ -10,9 +10,7 @@ extension RaftNode {
     /// A program that is newer than the cluster makes none. It may be taken back, and the earlier one would inherit its
     /// mistakes, or be left with snapshots that it cannot read.
     func afterLastSnapshot(_ stop: @escaping @Sendable () -> Void) {
-        // This may be the only state that matches, and a replay may not reach it again.
-        let leadsClosedMembers = withStatus { $0.stopReason == nil && !$0.differingMembers.isEmpty }
-        if leadsClosedMembers, settings.sealsAnswers { return triggerSnapshot { _ in stop() } }
+        if withStatus({ $0.stopReason == nil && $0.mayHoldOnlyState }) { return afterSavingAllAnswers(stop) }
         // A host makes those of its replicas itself, and none for one that leaves.
         guard let check = settings.environment.replayCheck, settings.environment.share == nil,
             settings.snapshotPolicy != .manual,
@@ -25,5 +23,13 @@ extension RaftNode {
         let stopOnce: @Sendable () -> Void = { waiting.withLock { $0.take() }?.activate() }
         loop.after(ReplayCheck.maximumStopDelay, AwaitedBlock(stopOnce, ifEnded: stopOnce))
         afterCatchingUp { [self] in triggerSnapshot { _ in stopOnce() } }
+    }
+
+    /// Admits no more commands, and makes a snapshot whatever its size. The next program's replay may not reach this state.
+    private func afterSavingAllAnswers(_ stop: @escaping @Sendable () -> Void) {
+        mailbox.post(.local(.seals(.leaving)))
+        let barrier = PendingBarrier { [self] _ in triggerSnapshot { _ in stop() } }
+        offer(.client(.propose(Proposal(kind: .blank, payload: [], call: barrier))), barrier)
+        deadlines.add(barrier, within: handle.timing(settings).electionTimeout.upperBound, "there was no result")
     }
 }

@@ -16,6 +16,9 @@ struct SealWork: Sendable {
     var callers: [PendingCompletion] = []
     /// The entry that accepts this leader's state, until it is committed.
     var acceptanceIndex: LogIndex?
+    var hasLoggedShapes = false
+    /// When the next ``SealNote/digest`` may follow the last one.
+    var digestNote: (next: Instant, pause: Duration)?
 }
 
 extension LeaderRules {
@@ -58,6 +61,50 @@ extension LeaderRules {
 
     func append(_ note: SealNote, _ state: inout NodeState, _ effects: inout Effects) {
         appendBlank(noting: note.encoded, &state, &effects)
+    }
+
+    private func mayLogNote(_ state: borrowing NodeState) -> Bool {
+        winsSplits(state) && transfer == nil && !membershipWork.hasRequestedElection
+            && membershipWork.stepDownDeadline == nil && !knowsOfFullDisk(state)
+    }
+
+    /// Whether ``logShapes(_:_:)`` has something to do.
+    func owesShapes(_ state: borrowing NodeState) -> Bool {
+        state.seals.lacksOwnShapes && !sealing.hasLoggedShapes && mayLogNote(state)
+    }
+
+    /// Called once per heartbeat.
+    mutating func logShapes(_ state: inout NodeState, _ effects: inout Effects) {
+        guard owesShapes(state), let shapes = state.settings.environment.shapes?.own else { return }
+        sealing.hasLoggedShapes = true
+        if shapes.count < state.settings.maximumCommandBytes { append(.shapes(shapes[...]), &state, &effects) }
+    }
+
+    /// Lets all members take a digest of one entry, if a difference is known and no member has lost yet. By their
+    /// ``DigestPace``, those of a large state could take minutes to meet. Called once per heartbeat.
+    mutating func askForDigests(_ state: inout NodeState, _ effects: inout Effects) {
+        guard !codedStates.differing.isEmpty else {
+            sealing.digestNote = nil
+            return
+        }
+        guard mayLogNote(state), sealing.digestNote.map({ state.now >= $0.next }) ?? true,
+            !codedStates.differing.contains(where: { isOutvoted($0, state) })
+        else { return }
+        append(.digest, &state, &effects)
+        let pause = min(sealing.digestNote.map { $0.pause * 2 } ?? .seconds(2), RepairPause.lengths.upperBound)
+        sealing.digestNote = (state.now + pause, pause)
+    }
+
+    /// Whether no other member may have this leader's answers, once it has stopped.
+    ///
+    /// The last member of a rollout with a declared change cannot wait to learn that: the others would accept a state that
+    /// contradicts it.
+    func mayHoldOnlyState(_ state: borrowing NodeState) -> Bool {
+        guard state.settings.sealsAnswers, state.snapshots.isEnabled else { return false }
+        guard differingMembers(state).isEmpty else { return true }
+        let voters = progress.filter { !$0.isWitness && state.membership.current?.isVoter($0.peer) == true }
+        return voters.contains(where: \.facts.state.declaresChange)
+            && !voters.contains { $0.facts.state.build == state.build && isInContact($0.peer, state) }
     }
 
     /// Whether a handover still waits for the seal of this leader's last answers. A leader that cannot apply them in half of the

@@ -15,10 +15,9 @@ extension LeaderRules {
     func refusal(forDifference proposal: Proposal, _ state: borrowing NodeState) -> RaftError? {
         guard !proposal.isNote else { return nil }
         if let refusal = refusalOfClosedLeader(state) { return refusal }
-        guard proposal.kind == .command || proposal.kind == .sessionCommand, let stop = writeStop(state) else {
-            return nil
-        }
-        return RaftError(.unavailable, stop.text(field: state.differingField))
+        guard proposal.kind == .command || proposal.kind == .sessionCommand else { return nil }
+        if let stop = writeStop(state) { return RaftError(.unavailable, stop.text(field: state.differingField)) }
+        return state.isLeaving ? RaftError(.notLeader, "node \(state.me) is stopping; try again soon") : nil
     }
 
     private func refusalOfClosedLeader(_ state: borrowing NodeState) -> RaftError? {

@@ -60,12 +60,16 @@ package struct WriteStop: Hashable, Sendable {
     }
 }
 
-/// What a leader logs about answers. It is the payload of a blank entry.
+/// What a leader logs about answers and states. It is the payload of a blank entry.
 package enum SealNote: Hashable, Sendable {
     case seal(Seal)
     /// A stop that ends with a copy also says that this leader's state replaces all others.
     case stop(WriteStop)
     case resume
+    /// Every member takes a digest after this entry, however large its state is.
+    case digest
+    /// What the leader's program stores: see ``ShapeCheck``.
+    case shapes(ArraySlice<UInt8>)
 
     /// It follows ``TrapNote/tag``.
     private static let tag: UInt8 = 0x81
@@ -84,6 +88,11 @@ package enum SealNote: Hashable, Sendable {
             bytes.put(stop)
         case .resume:
             bytes.append(3)
+        case .digest:
+            bytes.append(5)
+        case .shapes(let shapes):
+            bytes.append(6)
+            bytes += shapes
         }
         return bytes
     }
@@ -102,6 +111,8 @@ package enum SealNote: Hashable, Sendable {
                         isDuringStop: kind == 4))
             case 2: self = .stop(try rest.takeStop())
             case 3: self = .resume
+            case 5: self = .digest
+            case 6: self = .shapes(rest.rest)
             default: return nil
             }
         } catch { return nil }
@@ -112,6 +123,8 @@ package enum SealNote: Hashable, Sendable {
         case .seal(let seal): "the leader seals its answers through entry \(seal.through)"
         case .stop(let stop): "writes stop: \(stop.cause)"
         case .resume: "writes go on"
+        case .digest: "the members compare their states"
+        case .shapes: "the leader records its program's stored types"
         }
     }
 }

@@ -5,6 +5,7 @@ final class SealChecker {
     private let readsNotes: Bool
     private let build: UInt64
     private var ledger = SealLedger()
+    private var shapes: RecordedShapes
     /// The end of the last seal that was applied.
     private var sealedThrough: LogIndex = 0
     /// The end of the last seal that was made, which may not be applied yet.
@@ -20,12 +21,17 @@ final class SealChecker {
         readsNotes = settings.sealsAnswers
         isChecking = readsNotes && hasCodec
         build = settings.build
+        shapes = RecordedShapes(settings.environment.shapes)
     }
 
     var copyThrough: LogIndex { ledger.copyThrough }
+    /// Why this program must not read the cluster's data; nil if nothing speaks against it.
+    var misfit: RaftError? { shapes.misfit }
 
     private var standing: SealStanding {
-        SealStanding(unsealedFrom: ledger.unsealedFrom, stop: ledger.stop, copyThrough: ledger.copyThrough)
+        SealStanding(
+            unsealedFrom: ledger.unsealedFrom, stop: ledger.stop, copyThrough: ledger.copyThrough,
+            lacksOwnShapes: readsNotes && shapes.lacksOwn)
     }
 
     // MARK: Opening and snapshots
@@ -59,9 +65,17 @@ final class SealChecker {
         report(to: applier.node)
     }
 
+    /// Call it before the state of a snapshot is read.
+    func checkShapes(in front: SnapshotFront, _ settings: Configuration) throws(RaftError) {
+        shapes.note(front.shapes[...], settings)
+        if let misfit { throw misfit }
+    }
+
     func encoded(through last: LogIndex, hasMessages: Bool) -> [UInt8] {
         ledger.encoded(through: last, mayOmitParts: isChecking && hasMessages)
     }
+
+    var encodedShapes: [UInt8] { shapes.encoded }
 
     // MARK: Applying
 
@@ -87,17 +101,26 @@ final class SealChecker {
     }
 
     /// Reads the notes of a run that was just applied, and closes the replica if it differs.
-    func readNotes(in entries: [EntryBatch], of applier: isolated some ApplierContext) {
-        guard readsNotes else { return }
+    ///
+    /// - Returns: whether its last entry asks for a digest.
+    func readNotes(in entries: [EntryBatch], of applier: isolated some ApplierContext) -> Bool {
+        guard readsNotes else { return false }
+        var wantsDigest = false
         for batch in entries where batch.mayHoldBlanks {
             for position in 0..<batch.count where batch.kind(at: position) == .blank {
                 let entry = batch[position]
                 guard let note = SealNote(entry.payload) else { continue }
                 if entry.id.index > acceptedThrough, !applier.gate.isOutvoted { check(note, in: applier) }
-                if case .seal(let seal) = note { sealedThrough = max(sealedThrough, seal.through) }
+                switch note {
+                case .seal(let seal): sealedThrough = max(sealedThrough, seal.through)
+                case .digest: wantsDigest = entry.id == applier.lastAppliedID
+                case .shapes(let recorded): shapes.note(recorded, applier.settings)
+                case .stop, .resume: break
+                }
                 ledger.apply(note, at: entry.id.index)
             }
         }
+        return wantsDigest
     }
 
     private func check(_ note: SealNote, in applier: isolated some ApplierContext) {
@@ -112,7 +135,7 @@ final class SealChecker {
             difference.isFromOtherBuild = seal.build != build || entries.lowerBound <= inheritedThrough
         case .stop(let stop) where stop.end == .copy && hasRepairs:
             difference = StateDifference("lacks the accepted state")
-        case .stop, .resume: return
+        case .stop, .resume, .digest, .shapes: return
         }
         // A start replays a state in memory, and so decides again. That lets the earlier build come back.
         difference.outlastsRestart = applier.machine.lastApplied != nil

@@ -66,6 +66,7 @@ struct SealLedger: Equatable, Sendable {
             if !seal.isDuringStop { stop = nil }
         case .stop(let begun): stop = begun
         case .resume: stop = nil
+        case .digest, .shapes: return
         }
         copyThrough = stop == nil ? 0 : index
     }

@@ -5,6 +5,8 @@ struct SealStanding: Equatable, Sendable {
     var stop: WriteStop?
     /// See ``SealLedger/copyThrough``.
     var copyThrough: LogIndex = 0
+    /// See ``RecordedShapes/lacksOwn``.
+    var lacksOwnShapes = false
 
     /// Whether all that this replica has shown through an entry has met its seal.
     func isSealed(through index: LogIndex) -> Bool { unsealedFrom.map { $0 > index } ?? true }
@@ -20,6 +22,10 @@ enum SealEvent: Sendable {
     case field(String)
     /// The answer to ``Effect/acceptState(through:)``.
     case accepted
+    /// The node is about to make its last snapshot, which must hold all its answers.
+    case leaving
+    /// A state that differs has failed on a later entry, and stays at this one whatever was ordered.
+    case stuck(after: LogIndex)
 }
 
 extension NodeState {
@@ -32,6 +38,8 @@ extension NodeState {
         case .differs(let difference): close(for: difference, &effects)
         case .field(let place): differingField = place
         case .accepted: if repair == .accepting { endRepair(&effects) }
+        case .leaving: isLeaving = true
+        case .stuck(let index): if repair == .waiting { stuckAfter = index }
         }
     }
 
@@ -53,6 +61,7 @@ extension NodeState {
     var stateReport: StateReport {
         var report = StateReport(build: build, unsealedFrom: repair == nil ? seals.unsealedFrom : nil)
         report.difference = difference
+        report.declaresChange = settings.acceptsChangedReplay
         report.isOffered = repair == .waiting && hasAcceptance
         if seals.stop != nil { report.field = differingField }
         return report
@@ -73,6 +82,8 @@ package struct StateReport: Hashable, Sendable {
     package var unsealedFrom: LogIndex?
     /// Nil unless the member is closed.
     package var difference: StateDifference?
+    /// Whether its release sets ``Configuration/acceptsChangedReplay``.
+    package var declaresChange = false
     /// Whether an operator has accepted its state, so that it should lead.
     package var isOffered = false
     /// During a stop of writes: where its replaced state differed.

@@ -12,10 +12,7 @@ extension ReplicaTraps? {
             let part = progress.part
             // A migration runs between commands, and the next one is not to blame.
             if let part, part.activity == .state { return (part, nil) }
-            guard let batch = entries.first(where: { $0.firstIndex <= index && index <= $0.lastIndex }) else {
-                return (.applyingRun, nil)
-            }
-            let entry = batch[index.distance(above: batch.firstIndex)]
+            guard let entry = entries.entry(at: index) else { return (.applyingRun, nil) }
             return (part ?? TrapSubject(entry, of: Machine.Command.self), entry.id)
         }
         return try traps.run(scope, mayHang: true, body)
@@ -31,5 +28,11 @@ extension ReplicaTraps {
         let subject = (part?.subject ?? TrapSubject(entry, of: command))
             .adding(", by throwing \(type(of: part?.cause ?? error))")
         recordCulprit(ProcessEnd.Work(cluster: cluster, subject: subject, entry: entry.id))
+    }
+}
+
+extension [EntryBatch] {
+    func entry(at index: LogIndex) -> Entry? {
+        first { $0.firstIndex <= index && index <= $0.lastIndex }.map { $0[index.distance(above: $0.firstIndex)] }
     }
 }

@@ -15,6 +15,10 @@ final class SealLab {
         var version: UInt32 = 0
         var acceptsChangedReplay = false
         var restores = true
+        /// How many further values its state has.
+        var ballastCount = 0
+        /// Set for a build that records and compares its stored types.
+        var shapes: ShapeCheck?
     }
 
     struct Jobs: StateMachine, Codable {
@@ -25,12 +29,13 @@ final class SealLab {
             case finish(job: Int)
         }
 
-        private enum CodingKeys: CodingKey { case open, owners, noise }
+        private enum CodingKeys: CodingKey { case open, owners, noise, ballast }
 
         static let execution = StateMachineExecution.inline
         var open = Array(0..<100)
         var owners: [String: Int] = [:]
         var noise = 0
+        var ballast: [Int] = []
         var build = Build()
 
         mutating func apply(_ command: Command, at id: LogID) throws -> [Int] {
@@ -79,30 +84,42 @@ final class SealLab {
 
     deinit { for id in nodes.keys { kill(id) } }
 
-    func start(_ id: NodeID, _ build: Build) throws {
+    /// Returns why the node did not start.
+    @discardableResult
+    func start(_ id: NodeID, _ build: Build, mayFail: Bool = false) throws -> RaftError? {
         var settings = Configuration(id: id)
         settings.applicationVersion = build.version
         settings.acceptsChangedReplay = build.acceptsChangedReplay
         settings.maximumKeptEntries = 0
+        settings.environment.shapes = build.shapes
         settings.environment.replayCheck = ReplayCheck(
             earlier: nil, build: build.name, fingerprint: StateFingerprint.of
         ) { _ in }
         let disk = disks[id] ?? Disk(log: MemoryLogStore(incarnation: Incarnation(rawValue: id.rawValue)))
         disks[id] = disk
         nodes[id] = try RaftNode(
-            configuration: settings, machine: Jobs(build: build), store: disk.log,
+            configuration: settings, machine: Jobs(ballast: Array(0..<build.ballastCount), build: build),
+            store: disk.log,
             transport: network.transport(for: id, on: loop),
             loops: NodeLoops(loop: loop, disk: loop, apply: loop, reads: loop) {}, bootstrap: members,
             snapshots: disk.snapshots, peers: disk.peers, seed: id.rawValue,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-        nodes[id]?.start { #expect($0.failure == nil) }
-        loop.run()
+        let failure = try result { nodes[id]?.start(completion: $0) }.failure
+        #expect(mayFail || failure == nil)
+        return failure
     }
 
     /// Ends a node without a handover or a last snapshot.
     func kill(_ id: NodeID) {
         nodes.removeValue(forKey: id)?.stop(forDamage: RaftError(.storage, "killed"))
         loop.run()
+    }
+
+    /// Ends a node as an operator does.
+    func stop(_ id: NodeID) throws {
+        let node = try #require(nodes[id])
+        nodes[id] = nil
+        try result { node.stop(completion: $0) }.get()
     }
 
     func restart(_ id: NodeID, _ build: Build) throws {

@@ -211,6 +211,19 @@ struct SealTests {
         #expect(same.closed.count == count)
     }
 
+    @Test("The last member of such a rollout keeps an answer that it gives just before its stop")
+    func lastAnswerOfRollout() throws {
+        let changed = Build(name: "changed", position: 1, acceptsChangedReplay: true)
+        let lab = try SealLab([usual, changed, changed])
+        lab.pass(.seconds(1))
+        try lab.claim()
+        try lab.stop(1)
+        try lab.start(1, changed)
+        lab.pass(.seconds(10))
+        #expect(try lab.ledger.count == 1 && lab.allKeepLedger())
+        #expect(try lab.claim() == nil)
+    }
+
     @Test("If only digests differ, a majority outvotes the leader only with its build", arguments: ["first", "other"])
     func digests(name: String) throws {
         let noisy = Build(name: name, noise: 1)
@@ -228,6 +241,30 @@ struct SealTests {
         lab.pass(.seconds(10))
         for id: NodeID in [1, 2, 3] { #expect(try lab.state(at: id)?.noise == 0) }
         #expect(lab.leader?.status.writeStop != nil)
+    }
+
+    @Test("A known difference is decided at once, although a member with a large state has no digest due")
+    func undecided() throws {
+        let builds = (0..<3).map { Build(noise: $0, ballastCount: 100_000) }
+        let lab = try SealLab(builds)
+        lab.pass(.seconds(30))
+        try lab.restart(3, builds[2])
+        try lab.claim()
+        lab.pass(.seconds(4))
+        #expect(lab.leader?.status.writeStop != nil)
+    }
+
+    @Test("A closed member whose state has thrown asks for one that need not have passed that entry")
+    func stuck() {
+        let desk = Desk(FollowerRules(), term: 2, log: [1, 2, 2, 2])
+        desk.state.snapshots = SnapshotState(builder: Incarnation(rawValue: 1), isEnabled: true, now: desk.now)
+        var effects = Effects()
+        desk.state.commit(through: 4)
+        desk.state.orderApply(&effects)
+        desk.step([.local(.seals(.differs(StateDifference("differs"))))])
+        #expect(desk.state.neededState == 4)
+        desk.step([.local(.seals(.stuck(after: 2)))])
+        #expect(desk.state.neededState == 2)
     }
 
     @Test("Without snapshots, the way on is another build")
