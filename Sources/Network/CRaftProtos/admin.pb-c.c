@@ -3563,7 +3563,7 @@ const ProtobufCMessageDescriptor raft__admin__v1__copies__descriptor =
   (ProtobufCMessageInit) raft__admin__v1__copies__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[48] =
+static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_descriptors[49] =
 {
   {
     "id",
@@ -4141,6 +4141,18 @@ static const ProtobufCFieldDescriptor raft__admin__v1__status_response__field_de
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "overload",
+    170,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_STRING,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Admin__V1__StatusResponse, overload),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__admin__v1__status_response__field_indices_by_name[] = {
   30,   /* field[30] = activity */
@@ -4173,6 +4185,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   23,   /* field[23] = log_shortage */
   11,   /* field[11] = members */
   27,   /* field[27] = no_leader_reason */
+  48,   /* field[48] = overload */
   12,   /* field[12] = peers */
   28,   /* field[28] = policy */
   41,   /* field[41] = program_version */
@@ -4192,7 +4205,7 @@ static const unsigned raft__admin__v1__status_response__field_indices_by_name[] 
   36,   /* field[36] = unavailable_reason */
   45,   /* field[45] = write_stop */
 };
-static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[12 + 1] =
+static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[13 + 1] =
 {
   { 1, 0 },
   { 40, 25 },
@@ -4206,7 +4219,8 @@ static const ProtobufCIntRange raft__admin__v1__status_response__number_ranges[1
   { 130, 43 },
   { 150, 44 },
   { 160, 45 },
-  { 0, 48 }
+  { 170, 48 },
+  { 0, 49 }
 };
 const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
 {
@@ -4216,10 +4230,10 @@ const ProtobufCMessageDescriptor raft__admin__v1__status_response__descriptor =
   "Raft__Admin__V1__StatusResponse",
   "raft.admin.v1",
   sizeof(Raft__Admin__V1__StatusResponse),
-  48,
+  49,
   raft__admin__v1__status_response__field_descriptors,
   raft__admin__v1__status_response__field_indices_by_name,
-  12,  raft__admin__v1__status_response__number_ranges,
+  13,  raft__admin__v1__status_response__number_ranges,
   (ProtobufCMessageInit) raft__admin__v1__status_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };

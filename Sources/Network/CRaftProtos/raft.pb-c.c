@@ -3575,7 +3575,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__snapshot_reply__descriptor =
   (ProtobufCMessageInit) raft__peer__v1__snapshot_reply__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[14] =
+static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_descriptors[15] =
 {
   {
     "sender",
@@ -3745,6 +3745,18 @@ static const ProtobufCFieldDescriptor raft__peer__v1__forward_request__field_des
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "turn",
+    15,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT32,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Peer__V1__ForwardRequest, turn),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] = {
   11,   /* field[11] = caller_origin */
@@ -3760,12 +3772,13 @@ static const unsigned raft__peer__v1__forward_request__field_indices_by_name[] =
   0,   /* field[0] = sender */
   5,   /* field[5] = timeout_milliseconds */
   10,   /* field[10] = trace */
+  14,   /* field[14] = turn */
   13,   /* field[13] = wants_entry */
 };
 static const ProtobufCIntRange raft__peer__v1__forward_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 14 }
+  { 0, 15 }
 };
 const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
 {
@@ -3775,7 +3788,7 @@ const ProtobufCMessageDescriptor raft__peer__v1__forward_request__descriptor =
   "Raft__Peer__V1__ForwardRequest",
   "raft.peer.v1",
   sizeof(Raft__Peer__V1__ForwardRequest),
-  14,
+  15,
   raft__peer__v1__forward_request__field_descriptors,
   raft__peer__v1__forward_request__field_indices_by_name,
   1,  raft__peer__v1__forward_request__number_ranges,

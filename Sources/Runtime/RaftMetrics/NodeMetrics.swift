@@ -19,6 +19,7 @@ public import Raft
 /// | `raft_failure_tolerance` | on a leader: how many more voters may fail; NaN on other nodes |
 /// | `raft_members_differing` | on a leader: how many members' states differ from the others'; NaN on other nodes |
 /// | `raft_write_stops` | 1 on a leader whose writes are stopped, because members have differed |
+/// | `raft_overloaded_by_apply`, `raft_overloaded_by_replication` | 1 on a leader with that `Overload` |
 /// | `raft_closed_leaders` | 1 on a leader whose own state differs; if that lasts, no voter matches |
 /// | `raft_copies`, `raft_copies_usual` | on the leader of a cluster with a witness: how many voters with data hold every acknowledged write, and how many do while none is absent; NaN otherwise |
 /// | `raft_voters_absent`, `raft_voters_catching_up` | likewise: the voters with data that are silent or store nothing, and those that answer but lack acknowledged writes |
@@ -28,6 +29,7 @@ public struct NodeMetrics: Sendable {
     private let term, leader, last, durable, commit, applied, purged, snapshotIndex, snapshotBytes: Meter
     private let isFull, sessions, replyBytes, peers, reachable, tolerance, differing: Meter
     private let copies, usualCopies, absent, catchingUp, writeStops, closedLeaders: Meter
+    private let overloadedByApply, overloadedByReplication: Meter
     private let roles: [(role: NodeRole, meter: Meter)]
 
     /// - Parameter factory: Creates the metrics. The default is the backend that the program has chosen.
@@ -52,6 +54,8 @@ public struct NodeMetrics: Sendable {
         tolerance = meter("failure_tolerance")
         differing = meter("members_differing")
         writeStops = meter("write_stops")
+        overloadedByApply = meter("overloaded_by_apply")
+        overloadedByReplication = meter("overloaded_by_replication")
         closedLeaders = meter("closed_leaders")
         copies = meter("copies")
         usualCopies = meter("copies_usual")
@@ -83,6 +87,8 @@ public struct NodeMetrics: Sendable {
         tolerance.set(status.failureTolerance.map(Double.init) ?? .nan)
         differing.set(leads ? Double(status.differingMembers.count) : .nan)
         writeStops.set(status.leadsStoppedGroup ? 1 : 0)
+        overloadedByApply.set(status.overload == .apply ? 1 : 0)
+        overloadedByReplication.set(status.overload == .replication ? 1 : 0)
         closedLeaders.set(status.leadsWhileClosed ? 1 : 0)
         copies.set(status.copies.map { Double($0.holders.count) } ?? .nan)
         usualCopies.set(status.copies.map { Double($0.usualCount) } ?? .nan)

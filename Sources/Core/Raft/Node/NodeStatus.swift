@@ -78,6 +78,8 @@ public struct NodeStatus: Sendable {
     /// On a leader: the members whose answers or state differ although they have applied the same entries. While it is not
     /// decided which state wins, all compared members. At most one heartbeat interval old; empty on every other node.
     public var differingMembers: [NodeID] = []
+    /// On a leader: what has made writes wait or fail within the last second; nil if nothing has, and on every other node.
+    public var overload: Overload?
     /// Why the cluster takes no writes after members have differed, with the ways on; nil if it takes them.
     public var writeStop: String?
     /// Whether no other member may have the state that answered. It stays as it was when this node last led.
@@ -167,6 +169,7 @@ public struct NodeStatus: Sendable {
         transfer = nil
         if !differingMembers.isEmpty { differingMembers = [] }
         comparedIndex = 0
+        overload = nil
     }
 
     init(notStarted id: NodeID, cluster: String) {

@@ -7,6 +7,16 @@
 /// let total = try await node.propose(command, options: options)
 /// ```
 public struct ProposalOptions: Sendable {
+    /// How a command waits while the leader has more than it can apply.
+    package enum Turn: UInt32, Sendable {
+        /// At the leader, in order.
+        case ordinary = 0
+        /// Briefly. The leader then gives it back, because it can wait at its sender.
+        case returnable = 1
+        /// Not at all: the service or an operator depends on it, and there are few of them.
+        case urgent = 2
+    }
+
     /// How long the caller waits; nil for as long as it takes. Not above zero: nothing is proposed.
     public var timeout: Duration?
     /// The only term in which this node may take the command as leader; nil for any, or for that of ``RaftNode/whileLeader(_:)``.
@@ -21,6 +31,7 @@ public struct ProposalOptions: Sendable {
     /// The span that the command belongs to, if ``Configuration/tracer`` is set. Nil for that of the calling task, which the
     /// tracer knows.
     public var trace: TraceContext?
+    package var turn = Turn.ordinary
 
     public init(timeout: Duration? = nil, term: Term? = nil, forwarding: Forwarding = .never) {
         self.init(timeout: timeout, term: term, session: nil, forwarding: forwarding)
@@ -37,6 +48,12 @@ public struct ProposalOptions: Sendable {
 }
 
 extension ProposalOptions {
+    package func taking(_ turn: Turn) -> Self {
+        var options = self
+        options.turn = turn
+        return options
+    }
+
     var isForwarded: Bool { if case .toLeader = forwarding { true } else { false } }
 
     /// Whether the output may have to be encoded.

@@ -24,6 +24,8 @@ extension RaftNode {
             call.entry = part.entry
             var proposal = part.proposal(of: commands, term: options.term, call: call)
             proposal.forward = forward(call, options)
+            proposal.turn = options.turn
+            proposal.timeout = options.timeout
             return Message.client(.propose(proposal))
         }
         let (count, rest) = mailbox.offer(all: messages) { $0.callCount }

@@ -76,11 +76,12 @@ extension RaftNode {
     }
 
     /// Like ``propose(_:options:completion:)``, for a command that is not one of the program's own calls: see ``CallCounter``.
+    /// It does not wait behind those.
     package func proposeUncounted(
         _ command: Machine.Command, options: ProposalOptions,
         completion: @escaping @Sendable (Result<Machine.Output, RaftError>) -> Void
     ) {
-        post(command, options, pendingCallType.init(completion))
+        post(command, options.taking(.urgent), pendingCallType.init(completion))
     }
 
     private func post(_ command: Machine.Command, _ options: ProposalOptions, _ call: PendingCall) {
@@ -116,7 +117,7 @@ extension RaftNode {
         call.trace = trace(options)
         let proposal = Proposal(
             kind: options.entryKind, payload: payload, term: options.term, call: call,
-            forward: options.isForwarded ? forward(call, options) : nil)
+            forward: options.isForwarded ? forward(call, options) : nil, turn: options.turn, timeout: options.timeout)
         offer(.client(.propose(proposal)), call)
         if options.timeout != nil { setDeadline(call, options) }
     }

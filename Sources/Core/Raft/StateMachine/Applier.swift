@@ -551,6 +551,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             let time = loop.now - began
             applyTime += time
             pace.note(count: outputs.count, time: time)
+            // The report of the applied entries wakes the node.
+            if let price = pace.takeNewPrice() { node.post(.local(.stateRoom(.price(price))), wakes: false) }
         }
         if !traced.isEmpty { noteTraced(first.firstIndex...through.index, since: began) }
         traps?.noteApplied(through: through.index)

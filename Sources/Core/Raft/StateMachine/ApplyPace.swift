@@ -8,11 +8,15 @@
 struct ApplyPace {
     /// The intended duration of a run, in seconds.
     private static let runTime = 0.1
+    private static let lowestPrice = 5e-6
     /// The maximum length of a run, however fast the state machine is: it may become slow.
     static let maximumCount = 4096
 
     /// The current maximum length of a run. The first value applies until a run has been measured.
     private(set) var limit = 64
+    /// The time for one more command, in seconds.
+    private var price = 0.0
+    private var reportedPrice = 0.0
     private var weight = 0.0
     private var shares = 0.0
     private var times = 0.0
@@ -21,6 +25,15 @@ struct ApplyPace {
 
     /// Limits the next run. Later ones grow again.
     mutating func shorten(to count: Int) { limit = max(1, count) }
+
+    /// Returns the time for one more command, if it has changed much since it was last returned. It is zero for commands that
+    /// are applied faster than they can be replicated.
+    mutating func takeNewPrice() -> Duration? {
+        let new = price < Self.lowestPrice ? 0 : price
+        guard abs(new - reportedPrice) > reportedPrice / 8 else { return nil }
+        reportedPrice = new
+        return .seconds(new)
+    }
 
     /// Records how long a run took.
     ///
@@ -41,7 +54,7 @@ struct ApplyPace {
         let ofRun =
             variance > meanShare * meanShare / 100
             ? max(0, (products / weight - meanShare * meanTime) / variance) : 0
-        let price = max(0, meanTime - ofRun * meanShare)
+        price = max(0, meanTime - ofRun * meanShare)
         let wanted = price * Double(Self.maximumCount) > Self.runTime ? Int(Self.runTime / price) : Self.maximumCount
         limit = max(1, min(wanted, limit * 4))
     }

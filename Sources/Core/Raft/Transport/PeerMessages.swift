@@ -440,6 +440,7 @@ public struct ForwardRequest: Hashable, Sendable {
     package var ends: [Int]?
     /// Whether the reply must name the entry that has applied the command. Only for a single command.
     package var wantsEntry = false
+    package var turn = ProposalOptions.Turn.ordinary
 
     package init(
         sender: NodeID, id: UInt64, kind: Kind, onlyInTerm: Term? = nil, timeout: Duration? = nil,

@@ -13,6 +13,7 @@ extension RaftNode<KeyValueMachine> {
         _ command: KeyValueCommand, _ published: PublishedState, options: ProposalOptions = ProposalOptions(),
         completion: @escaping @Sendable (Result<Void, RaftError>) -> Void = { _ in }
     ) {
+        let options = options.taking(.urgent)
         propose(published.needsCallers ? command.by(.member) : command, options: options) { [self] result in
             guard case .success(let output) = result, StoreOutput(output).lacksCaller else {
                 return completion(result.map { _ in })
@@ -31,7 +32,7 @@ extension RaftNode<KeyValueMachine> {
         audit.begin(.permissions, by: principal, "\(change)") { [self] audited in
             let logged =
                 mayPropose(version: KeyValueCommand.versionOfConfinement) ? change.inVersion5 : change.inVersion4
-            propose(KeyValueCommand(.changeAccess(logged)).by(.member), options: options) { result in
+            propose(KeyValueCommand(.changeAccess(logged)).by(.member), options: options.taking(.urgent)) { result in
                 let result = result.flatMap { output -> Result<UInt64, RaftError> in
                     guard let reason = StoreOutput(output).refusal else { return .success(output.reply?.entry ?? 0) }
                     return .failure(RaftError(.invalidConfiguration, reason.encoded, cause: reason))

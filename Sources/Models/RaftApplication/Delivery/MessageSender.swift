@@ -97,7 +97,7 @@ final class MessageSender<Machine: ReplicatedApplication>: Sendable {
             EncodedCommand(DeliveryEntry.record($0).command, requiredVersion: 0, session: nil)
         }
         let ended: @Sendable () -> Void = { [weak self] in self?.tellRules(of: term) { $0.isLogging = false } }
-        node?.propose(commands, options: ProposalOptions(term: term)) { _ in
+        node?.propose(commands, options: ProposalOptions(term: term).taking(.urgent)) { _ in
             .success([])
         } completion: { [loop] replies in
             guard case .failure? = replies.first else { return ended() }

@@ -735,10 +735,14 @@ struct  Raft__Peer__V1__ForwardRequest
    * Whether the reply must name the entry that has applied the command. Only for a single command.
    */
   protobuf_c_boolean wants_entry;
+  /*
+   * How the commands wait at an overloaded leader: 0 in order; 1 briefly, before they are refused; 2 not at all.
+   */
+  uint32_t turn;
 };
 #define RAFT__PEER__V1__FORWARD_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__peer__v1__forward_request__descriptor) \
-    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL}, 0,NULL, 0 }
+    , 0, 0, RAFT__PEER__V1__FORWARD_KIND__FORWARD_COMMAND, 0, 0, 0, 0, 0, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, (char *)protobuf_c_empty_string, {0,NULL}, 0,NULL, 0, 0 }
 
 
 struct  Raft__Peer__V1__CallerOrigin__Link

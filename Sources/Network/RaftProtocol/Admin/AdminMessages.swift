@@ -66,6 +66,7 @@ extension MemberStatus: MappedMessage {
         field.message(&links, &message.links)
         field(&comparedIndex, &message.compared_index)
         field(&writeStop, &message.write_stop)
+        field(&overload, &message.overload)
         field(&isClosed, &message.is_closed)
         field(&differsOnPurpose, &message.differs_on_purpose)
         field.list(&differingMembers, &message.differing_members, &message.n_differing_members)

@@ -179,6 +179,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var differingMembers: [NodeID] = []
     /// See ``NodeStatus/currentWriteStop``.
     package var writeStop: String?
+    /// See ``NodeStatus/overload``.
+    package var overload: String?
     /// Whether the node serves nothing because its state differs. ``unavailableReason`` says where.
     package var isClosed = false
     package var differsOnPurpose = false

@@ -29,6 +29,7 @@ extension PeerCodec {
         body.has_timeout = forward.timeout == nil ? 0 : 1
         body.timeout_milliseconds = forward.timeout.map(milliseconds) ?? 0
         body.wants_entry = forward.wantsEntry ? 1 : 0
+        body.turn = forward.turn.rawValue
         body.has_caller = forward.caller == nil ? 0 : 1
         body.identity = arena.string(forward.caller?.identity ?? "")
         body.method = arena.string(forward.caller?.method ?? "")
@@ -75,6 +76,7 @@ extension PeerCodec {
             timeout: body.has_timeout != 0
                 ? .milliseconds(Int64(min(body.timeout_milliseconds, maximumMilliseconds))) : nil,
             caller: caller, payload: payload)
+        request.turn = ProposalOptions.Turn(rawValue: body.turn) ?? .ordinary
         request.wantsEntry = body.wants_entry != 0
         request.trace = TraceContext(text: ProtobufCodec.string(body.trace))
         request.ends = try ends(UnsafeBufferPointer(start: body.ends, count: body.n_ends), of: payload)

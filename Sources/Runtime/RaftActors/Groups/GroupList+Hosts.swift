@@ -48,7 +48,7 @@ extension GroupList {
                 if notice == nil, replica.leader == host.id {
                     notice = host.memoryPressure.shortage(among: replica.voters + replica.learners)?.reason
                 }
-                replica.problem = notice ?? node?.traps?.problems.first
+                replica.problem = notice ?? node?.traps?.problems.first ?? node?.withStatus { $0.overload?.description }
                 replica.onlyHolds = replica.problem != nil
             }
             replica.isTrapped = node?.traps?.isWaiting == true

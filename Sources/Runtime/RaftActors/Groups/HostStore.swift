@@ -26,10 +26,12 @@ struct HostStore<Engine: ServingEngine>: ServedStore {
         var differingCount = 0
         var stopCount = 0
         var closedCount = 0
+        var overloadCounts: [Overload: Int] = [:]
         for group in host.allGroups.values {
             group.node.withStatus { node in
                 differingCount += node.differingMembers.count
                 if node.leadsStoppedGroup { stopCount += 1 }
+                if let cause = node.overload { overloadCounts[cause, default: 0] += 1 }
                 if node.leadsWhileClosed { closedCount += 1 }
             }
         }
@@ -41,7 +43,8 @@ struct HostStore<Engine: ServingEngine>: ServedStore {
             "replicas_missing": status.missingCount, "host_is_stalled": status.problem == nil ? 0 : 1,
             "groups_misplaced": status.misplaced.count, "host_memory_bytes": status.memoryBytes,
             "log_live_bytes": status.liveLogBytes, "members_differing": differingCount, "write_stops": stopCount,
-            "closed_leaders": closedCount,
+            "closed_leaders": closedCount, "overloaded_by_apply": overloadCounts[.apply] ?? 0,
+            "overloaded_by_replication": overloadCounts[.replication] ?? 0,
         ]
         let timeout = ["host_election_timeout_seconds": status.electionTimeout / .seconds(1)]
         return replicas.gauges.merging(own.mapValues(Double.init)) { $1 }.merging(timeout) { $1 }

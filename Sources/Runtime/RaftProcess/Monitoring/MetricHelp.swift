@@ -115,6 +115,12 @@ enum MetricHelp {
         // It is `NaN` on other nodes. A host counts the replicas whose state differs, in the groups that it leads.
         "raft_members_differing": "On the leader: the members whose state differs.",
         // A host counts the groups that it leads.
+        "raft_overloaded_by_apply":
+            "On the leader: 1 while commands arrive faster than the state machine applies them.",
+        // A host counts the groups that it leads.
+        "raft_overloaded_by_replication":
+            "On the leader: 1 while commands arrive faster than the disks or the network take them.",
+        // A host counts the groups that it leads.
         "raft_write_stops": "On the leader: 1 while writes are stopped, because members have differed.",
         // A host counts the groups that it leads.
         "raft_closed_leaders": "On the leader: 1 while its own state differs. If that lasts, no voter matches.",

@@ -120,6 +120,7 @@ extension MemberStatus {
         handicaps = status.handicaps
         differingMembers = status.differingMembers
         writeStop = status.currentWriteStop
+        overload = status.overload?.description
         isClosed = status.difference != nil
         differsOnPurpose = status.difference?.isIntended == true
         comparedIndex = status.comparedIndex

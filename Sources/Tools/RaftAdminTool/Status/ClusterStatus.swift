@@ -195,6 +195,7 @@ package struct ClusterStatus: Hashable {
             .init("brokenLinks", .array(brokenLinks.map(\.json))),
             .init("zoneRisks", .array(MemberView(self).zoneRisks.map { .string($0) })),
             .init("writeStop", .string(differences.writeStop)), .init("closed", differences.closedIDs),
+            .init("overload", .string(leading?.overload)),
         ]
         return .object(fields + (leading?.application?.fields ?? []))
     }
@@ -308,7 +309,7 @@ package struct ClusterStatus: Hashable {
 
     /// Further lines below the table.
     var notes: [String] {
-        var notes = [conflict, leaderNote, differences.writeStop].compactMap(\.self)
+        var notes = [conflict, leaderNote, differences.writeStop, leading?.overload].compactMap(\.self)
         if let leading, let count = leading.failureTolerance {
             let isFull = count < 0 && nodes.contains { $0.status?.logShortage != nil }
             notes.append(

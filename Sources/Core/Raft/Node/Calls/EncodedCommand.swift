@@ -2,7 +2,7 @@
 package struct EncodedCommand: Sendable {
     /// Written before ``bytes``.
     package var envelope: [UInt8] = []
-    package let bytes: ArraySlice<UInt8>
+    package var bytes: ArraySlice<UInt8>
     package var requiredVersion: UInt32
     package var session: SessionRequest?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.

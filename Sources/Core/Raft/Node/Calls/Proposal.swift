@@ -1,5 +1,7 @@
 /// A command to be appended to the log, with its caller.
 struct Proposal: Sendable {
+    typealias Turn = ProposalOptions.Turn
+
     var kind = EntryKind.command
     var payload: [UInt8]
     /// The only term in which to append it; nil accepts any.
@@ -15,7 +17,14 @@ struct Proposal: Sendable {
     /// Set if `payload` holds several commands of a batch, back to back: where each one ends. `call` is then their
     /// ``BatchCall``.
     var ends: [Int]?
+    var turn = Turn.ordinary
+    /// How long its caller waits; nil for as long as it takes. A group has its own.
+    var timeout: Duration?
 
+    var patience: Duration? { (group?.timeout ?? timeout)?.bounded }
+    var waitsForTurn: Bool { (kind == .command || kind == .sessionCommand) && turn != .urgent }
+    /// Whether no caller waits any more.
+    var isAbandoned: Bool { call.isSettled || group?.isAbandoned == true }
     /// Whether it holds a ``TrapNote``.
     var isNote: Bool { kind == .blank && !payload.isEmpty }
     var entryCount: Int { group?.count ?? ends?.count ?? 1 }
@@ -50,7 +59,9 @@ struct Proposal: Sendable {
     /// Returns a proposal for each command of a batch.
     func split() -> [Proposal] {
         (0..<entryCount).map {
-            Proposal(kind: kind, payload: Array(payload[range(at: $0)]), term: term, call: call.part(at: $0))
+            Proposal(
+                kind: kind, payload: Array(payload[range(at: $0)]), term: term, call: call.part(at: $0), turn: turn,
+                timeout: timeout)
         }
     }
 }

@@ -48,6 +48,7 @@ final class ForwardedProposal: @unchecked Sendable {
             sender: sender, id: ids.lowerBound, kind: kind, onlyInTerm: proposal.term,
             timeout: deadline.map { $0 - now }, caller: forward.caller, payload: payload)
         request.ends = ends
+        request.turn = proposal.turn
         request.trace = call.trace?.span
         request.wantsEntry = call.entry != nil
         return request

@@ -59,7 +59,7 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
         case .command, .sessionCommand:
             return Proposal(
                 kind: request.kind == .command ? .command : .sessionCommand, payload: payload, term: request.onlyInTerm,
-                call: try commandCall(request, done), ends: request.ends)
+                call: try commandCall(request, done), ends: request.ends, turn: request.turn, timeout: request.timeout)
         case .session where TrapNote(payload[...]) != nil:
             let call = PendingBarrier { done(ForwardReply(id: id, result: $0.map { _ in [] })) }
             return Proposal(kind: .blank, payload: payload, call: call)

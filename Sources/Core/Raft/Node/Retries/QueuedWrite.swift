@@ -3,9 +3,14 @@ final class QueuedWrite: TaskCall, @unchecked Sendable {
     // @unchecked: the variables about attempts belong to the ``WriteQueue``, and are used under its lock. The thread that has
     // claimed the call uses `reply` and `completion`.
 
-    /// Has its session once it has a number.
+    /// Has its session once it has a number. Its bytes go when the call ends, because queues remove ended calls lazily.
     var command: EncodedCommand
+    /// The size of its entry's payload.
+    let size: Int
+    let timeout: Duration
     let deadline: Instant
+    /// Whether it counts against the limits of its queue, and keeps its number.
+    var isOpen = false
     /// The only term in which a leader may take it; nil for any. Set before the queue gets the write.
     var term: Term?
     /// Whether an attempt has no answer yet.
@@ -14,16 +19,29 @@ final class QueuedWrite: TaskCall, @unchecked Sendable {
     var isInDoubt = false
     var lastRefusal: RaftError?
     /// Set when the call has ended without an ``ownError``.
-    private(set) var reply: EncodedReply?
+    private var reply: EncodedReply?
     /// For a caller that is no task. Set before the queue gets the write.
     var completion: (@Sendable (QueuedWrite) -> Void)?
     private let openCalls: OpenCalls?
 
-    init(_ command: EncodedCommand, deadline: Instant, openCalls: OpenCalls? = nil) {
+    init(_ command: EncodedCommand, timeout: Duration = .zero, deadline: Instant, openCalls: OpenCalls? = nil) {
         self.command = command
+        size = command.bytes.count + SessionRequest.headerSize
+        self.timeout = timeout
         self.deadline = deadline
         self.openCalls = openCalls
     }
+
+    var isLarge: Bool { size > WaitingWrites.smallBytes }
+
+    /// Whether it has used up much of a time that is short beside the wait at an overloaded leader.
+    func isLate(now: Instant) -> Bool { deadline - now < min(timeout * 3 / 4, .seconds(1)) }
+
+    /// Whether such a leader could hardly apply it in time.
+    func isHopeless(now: Instant) -> Bool { deadline - now < min(timeout / 2, .milliseconds(300)) }
+
+    /// Call it once, when the call has ended. Nil if it has an ``ownError``.
+    func takeReply() -> EncodedReply? { reply.take() }
 
     /// Returns false if the caller no longer waits. Otherwise the caller of this method ends the open call.
     func succeed(_ reply: EncodedReply) -> Bool {
@@ -49,9 +67,13 @@ final class QueuedWrite: TaskCall, @unchecked Sendable {
     }
 
     /// The error for the caller. Its outcome covers all attempts.
-    func finalError(_ error: RaftError) -> RaftError {
+    ///
+    /// - Parameter obstacle: why its queue sends nothing, or not all.
+    func finalError(_ error: RaftError, obstacle: RaftError? = nil) -> RaftError {
         var message = error.message
-        if error.code == .deadlineExceeded, let lastRefusal { message += "; the last obstacle: \(lastRefusal.message)" }
+        if error.code == .deadlineExceeded, let last = isUnderWay ? lastRefusal : obstacle ?? lastRefusal {
+            message += "; the last obstacle: \(last.message)"
+        }
         if error.code == .sessionExpired {
             message =
                 "an attempt at the command got no answer, and its session has ended since. The command may have been applied: check the state"

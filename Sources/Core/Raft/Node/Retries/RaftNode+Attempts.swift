@@ -31,7 +31,9 @@ extension RaftNode {
         let write: QueuedWrite
         let now = loop.now
         do throws(RaftError) {
-            write = QueuedWrite(try encodedWrite(command), deadline: now + timeout.bounded, openCalls: openCalls)
+            write = QueuedWrite(
+                try encodedWrite(command), timeout: timeout.bounded, deadline: now + timeout.bounded,
+                openCalls: openCalls)
             // Each attempt checks the version, which may rise meanwhile.
             try check(timeout: timeout, requiredVersion: 0)
             guard openCalls.begin() else { throw stopped }
@@ -55,11 +57,11 @@ extension RaftNode {
 
     /// Call it once, when the write has ended.
     func reply(to write: QueuedWrite) -> EncodedReply {
-        if let reply = write.reply {
+        if let reply = write.takeReply() {
             batchDelay.noteContinued()
             return reply
         }
-        return .failure(writes.withLock { _ in write.finalError(write.ownError ?? stopped) })
+        return .failure(writes.withLock { $0.queue.end(write, with: write.ownError ?? stopped) })
     }
 
     private func encodedWrite(_ command: Machine.Command) throws(RaftError) -> EncodedCommand {
@@ -99,18 +101,20 @@ extension RaftNode {
         let (obstacle, isRemoved) = withStatus { ($0.obstacle, $0.isRemoved) }
         writes.withLock { $0.isPosted = false }
         if let obstacle {
-            guard isRemoved else { return continueWrites(afterPause: true) { $0.wait(because: obstacle) } }
+            guard isRemoved else {
+                return continueWrites(afterPause: true) { $0.wait(because: obstacle, now: loop.now) }
+            }
             for write in writes.withLock({ $0.queue.takeAll() }) { write.fail(obstacle) }
             return
         }
         let inSessions = Machine.sessions != .none
-        let (ready, commands, registrationCount) = writes.withLock { schedule in
+        let (ready, commands, registrationCount, batchCount) = writes.withLock { schedule in
             let (ready, registrationCount) = schedule.queue.takeReady(inSessions: inSessions, now: loop.now)
-            return (ready, ready.map { $0.command }, registrationCount)
+            return (ready, ready.map { $0.command }, registrationCount, schedule.queue.maximumBatchCount)
         }
         for _ in 0..<registrationCount { register() }
         // A batch is answered as a whole, so a large one would delay its first replies.
-        let limit = groupLimits(for: ProposalOptions(forwarding: .toLeader())).count
+        let limit = min(groupLimits(for: ProposalOptions(forwarding: .toLeader())).count, batchCount)
         var start = 0
         while start < ready.count {
             let most = min(start + limit, ready.count)
@@ -132,7 +136,7 @@ extension RaftNode {
                 if isFinal {
                     failed = queue.takeAll()
                 } else if let error = result.failure {
-                    queue.wait(because: error)
+                    queue.wait(because: error, now: loop.now)
                 }
             }
             if let error = result.failure { for write in failed { write.fail(error) } }
@@ -143,7 +147,7 @@ extension RaftNode {
     private func attempt(_ batch: [QueuedWrite], _ commands: [EncodedCommand]) {
         guard let codec = outputCodec, let deadline = batch.lazy.map(\.deadline).max() else { return }
         let options = ProposalOptions(timeout: deadline - loop.now, term: batch[0].term, forwarding: .toLeader())
-        propose(commands, options: options) { output in
+        propose(commands, options: options.taking(.returnable)) { output in
             .success(codec.encode(output))
         } completion: { [self] replies in
             note(replies, to: batch)
@@ -169,6 +173,9 @@ extension RaftNode {
             }
             for (write, error, isTemporary) in failures {
                 if let last = queue.note(error, of: write, isTemporary: isTemporary) { ended.append((write, last)) }
+            }
+            if let refusal = failures.first(where: { $0.error.code == .overloaded })?.error {
+                queue.noteOverload(refusal, answeredCount: batch.count - failures.count, now: now)
             }
         }
         batchDelay.noteAnswered(batch.count - failures.count)

@@ -1,9 +1,7 @@
-internal import DequeModule
-
 /// The commands of `write` at one node: which may be sent, with which numbers, and which are sent again. Pure.
 ///
 /// A command is *open* from when it gets its number until its last attempt has ended. Only as many are open as the node can
-/// forward at once. The others wait in the order of their calls, so a burst slows its callers and fails none.
+/// forward at once, and as the leader takes. The others are ``WaitingWrites``, so a burst slows its callers and fails none.
 ///
 /// Invariant: a command that may have had an effect is sent again only with the same number in the same session.
 struct WriteQueue {
@@ -17,11 +15,16 @@ struct WriteQueue {
     private var sessions: SessionPool
     /// One for each of the sessions, in their order.
     private var uses: [SessionUse] = []
-    private var waiting: Deque<QueuedWrite> = []
-    /// Open commands between two attempts.
-    private var refused: [QueuedWrite] = []
+    private var waiting = WaitingWrites()
+    private var window = SendWindow()
+    /// Why writes wait; nil if only the node's own limits make them.
+    private var obstacle: RaftError?
+    private var underWayCount = 0
     private var openCount = 0
     private var openBytes = 0
+    private var openLargeBytes = 0
+    /// Whether a large write goes next, if both kinds wait.
+    private var isTurnOfLarge = false
     /// The size of the largest recent replies.
     private var replySize = 0
     private var registeringCount = 0
@@ -49,52 +52,89 @@ struct WriteQueue {
     }
 
     /// Whether any command waits for an attempt.
-    var hasWork: Bool { !waiting.isEmpty || !refused.isEmpty }
+    var hasWork: Bool { !waiting.isEmpty }
+    /// A batch is answered as a whole, so several must be under way to keep an overloaded leader busy.
+    var maximumBatchCount: Int { window.limit.map { max($0 / 4, 1) } ?? .max }
 
-    mutating func add(_ write: QueuedWrite) { waiting.append(write) }
+    mutating func add(_ write: QueuedWrite) { waiting.addNew(write) }
+
+    /// Returns the error for the caller of a write that has failed, and drops its bytes.
+    func end(_ write: QueuedWrite, with error: RaftError) -> RaftError {
+        write.command.bytes = []
+        return write.finalError(error, obstacle: obstacle)
+    }
 
     // MARK: Sending
 
     /// Returns the commands to send now, and how many sessions to register for those that stay.
     mutating func takeReady(inSessions: Bool, now: Instant) -> (writes: [QueuedWrite], registrationCount: Int) {
-        var ready = takeRefused()
-        if !waiting.isEmpty { forgetIdleSessions(now: now) }
-        ready.reserveCapacity(ready.count + min(waiting.count, maximumCount))
+        guard !waiting.isEmpty else { return ([], 0) }
+        forgetIdleSessions(now: now)
+        if window.limit == nil { obstacle = nil }
+        var ready: [QueuedWrite] = []
+        ready.reserveCapacity(min(waiting.count, window.limit ?? maximumCount))
         var registrationCount = 0
-        while let write = waiting.first {
-            if !write.isSettled {
-                let size = Self.size(of: write)
-                guard hasRoom(forBytes: size) else { break }
+        while underWayCount < window.limit ?? .max, let (write, line) = next(now: now) {
+            if !write.isOpen {
                 let request = inSessions ? sessions.next() : nil
                 if inSessions, request == nil {
                     registrationCount = missingSessionCount
                     break
                 }
-                write.command.session = request
-                openCount += 1
-                openBytes += size
-                ready.append(write)
+                open(write, as: request)
             }
-            waiting.removeFirst()
+            waiting.removeNext(in: line)
+            isTurnOfLarge = !write.isLarge
+            write.isUnderWay = true
+            underWayCount += 1
+            ready.append(write)
         }
         registeringCount += registrationCount
-        for write in ready { write.isUnderWay = true }
         return (ready, registrationCount)
+    }
+
+    /// The write whose turn it is; nil if there is none, or no room for it.
+    private mutating func next(now: Instant) -> (QueuedWrite, WaitingWrites.Line)? {
+        if waiting.has(.open), let write = first(in: .open, now: now) { return (write, .open) }
+        if waiting.has(.returned), let write = first(in: .returned, now: now) {
+            return hasRoom(forBytes: write.size) ? (write, .returned) : nil
+        }
+        let small = first(in: .small, now: now)
+        if waiting.has(.large), let large = first(in: .large, now: now) {
+            // Large writes leave a quarter of the bytes to small ones, which wait in turn if no large one is open.
+            let hasShare = openLargeBytes == 0 || openLargeBytes + large.size <= maximumBytes / 4 * 3
+            if hasShare, hasRoom(forBytes: large.size) {
+                if isTurnOfLarge || small == nil { return (large, .large) }
+            } else if openLargeBytes == 0 || small == nil {
+                return nil
+            }
+        }
+        if let small { return hasRoom(forBytes: small.size) ? (small, .small) : nil }
+        guard let late = first(in: .late, now: now), hasRoom(forBytes: late.size) else { return nil }
+        // The answers under way show whether the overload lasts.
+        return window.limit != nil && underWayCount > 0 && late.isHopeless(now: now) ? nil : (late, .late)
+    }
+
+    /// Passes over the writes whose callers have left, and in an overload over those whose callers are about to.
+    private mutating func first(in line: WaitingWrites.Line, now: Instant) -> QueuedWrite? {
+        while let write = waiting.next(in: line) {
+            if write.isSettled {
+                waiting.removeNext(in: line)
+                if write.isOpen { close(write) }
+            } else if window.limit != nil, line != .late, !write.isOpen, write.isLate(now: now) {
+                waiting.removeNext(in: line)
+                waiting.add(write, to: .late)
+            } else {
+                return write
+            }
+        }
+        return nil
     }
 
     /// All are registered at once, because each takes two round trips from a distant follower.
     private var missingSessionCount: Int {
-        let wanted = (waiting.count + perSession - 1) / perSession
+        let wanted = (min(waiting.count, window.limit ?? .max) + perSession - 1) / perSession
         return max(min(wanted, maximumSessions - sessions.sessions.count) - registeringCount, 0)
-    }
-
-    /// Returns the refused commands whose callers still wait, and closes the others.
-    private mutating func takeRefused() -> [QueuedWrite] {
-        var awaited: [QueuedWrite] = []
-        for write in exchange(&refused, with: []) {
-            if write.isSettled { close(write) } else { awaited.append(write) }
-        }
-        return awaited
     }
 
     private func hasRoom(forBytes size: Int) -> Bool {
@@ -119,17 +159,17 @@ struct WriteQueue {
         uses.remove(at: at)
     }
 
-    /// Notes why nothing can be sent, and forgets the commands whose callers no longer wait.
-    mutating func wait(because obstacle: RaftError) {
-        refused = takeRefused()
-        waiting.removeAll(where: \.isSettled)
-        for write in refused + waiting { write.lastRefusal = obstacle }
+    /// Notes why nothing can be sent, and forgets the first commands if their callers no longer wait.
+    mutating func wait(because obstacle: RaftError, now: Instant) {
+        self.obstacle = obstacle
+        for line in WaitingWrites.Line.allCases { _ = first(in: line, now: now) }
     }
 
     /// Removes all commands that wait for an attempt.
     mutating func takeAll() -> [QueuedWrite] {
-        for write in refused { close(write) }
-        return exchange(&refused, with: []) + exchange(&waiting, with: [])
+        let all = waiting.takeAll()
+        for write in all where write.isOpen { close(write) }
+        return all
     }
 
     // MARK: Answers
@@ -141,7 +181,16 @@ struct WriteQueue {
             uses[at] = SessionUse(answeredAt: now, replyBytes: earlier &+ replyBytes)
         }
         // It stays under way for a caller that gives up at this moment.
+        underWayCount -= 1
+        write.command.bytes = []
         close(write)
+        window.noteSuccess(isFull: !waiting.isEmpty, now: now)
+    }
+
+    /// Call it after the results of an attempt of which the leader has given commands back.
+    mutating func noteOverload(_ refusal: RaftError, answeredCount: Int, now: Instant) {
+        obstacle = refusal
+        window.noteRefusal(acceptedCount: underWayCount + answeredCount, now: now)
     }
 
     /// Returns the error for the caller; nil if the command will be sent again.
@@ -149,6 +198,7 @@ struct WriteQueue {
     /// - Parameter isTemporary: whether another attempt may succeed.
     mutating func note(_ error: RaftError, of write: QueuedWrite, isTemporary: Bool) -> RaftError? {
         write.isUnderWay = false
+        underWayCount -= 1
         write.lastRefusal = error
         let session = write.command.session?.session
         // After a dropped reply another sender may hold the session: see ``ClientSession``.
@@ -156,8 +206,9 @@ struct WriteQueue {
         // An expired session's error speaks for earlier attempts too, but this queue knows them better.
         if error.outcome == .unknown, error.code != .sessionExpired { write.isInDoubt = true }
 
-        if isTemporary, session != nil {
-            refused.append(write)
+        // One that has certainly had no effect gives up its number in an overload, because it may wait for long.
+        if isTemporary, session != nil, write.isInDoubt || error.code != .overloaded {
+            waiting.add(write, to: .open)
             return nil
         }
         close(write)
@@ -166,7 +217,7 @@ struct WriteQueue {
                 .outcomeUnknown, "the term of the command ended before its result was known", outcome: .unknown)
         }
         guard isTemporary || error.code == .sessionExpired, !write.isInDoubt else { return error }
-        waiting.prepend(write)
+        waiting.add(write, to: .returned)
         return nil
     }
 
@@ -181,11 +232,19 @@ struct WriteQueue {
         uses.append(SessionUse(answeredAt: now))
     }
 
-    private mutating func close(_ write: QueuedWrite) {
-        openCount -= 1
-        openBytes -= Self.size(of: write)
-        if let request = write.command.session { sessions.answered(request) }
+    private mutating func open(_ write: QueuedWrite, as request: SessionRequest?) {
+        write.isOpen = true
+        write.command.session = request
+        openCount += 1
+        openBytes += write.size
+        if write.isLarge { openLargeBytes += write.size }
     }
 
-    private static func size(of write: QueuedWrite) -> Int { write.command.bytes.count + SessionRequest.headerSize }
+    private mutating func close(_ write: QueuedWrite) {
+        write.isOpen = false
+        openCount -= 1
+        openBytes -= write.size
+        if write.isLarge { openLargeBytes -= write.size }
+        if let request = write.command.session { sessions.answered(request) }
+    }
 }

@@ -172,6 +172,8 @@ extension LeaderRules {
     mutating func endStep(_ state: inout NodeState, _ effects: inout Effects) {
         if !hasOpened { openIfReady(&state, &effects) }
         if rest != nil { delayHeartbeat(state) }
+        if !admission.held.isEmpty { admitHeld(state, &effects) }
+        state.holdsProposals = !admission.held.isEmpty
         if hasOpened, !gathered.isEmpty { appendGathered(&state, &effects) }
         if !sealing.waiting.isEmpty { appendSeals(&state, &effects) }
         guard let configuration = state.membership.current else { return }
@@ -181,6 +183,7 @@ extension LeaderRules {
             streak.noteCommit(now: state.now)
         }
         if sealing.noted != nil { settleNotes(&state, &effects) }
+        admission.backlog.note(state)
         state.orderApply(&effects) { proposals.take(through: $0) }
         releaseReads(configuration, &state, &effects)
         if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {

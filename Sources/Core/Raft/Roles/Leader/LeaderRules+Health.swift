@@ -142,6 +142,7 @@ extension LeaderRules {
         (status.repairs, status.takenBack) = (membershipWork.repairs, membershipWork.takenBack)
         status.comparedIndex = max(states.comparedIndex, codedStates.comparedIndex)
         status.differingMembers = differingMembers(state)
+        status.overload = overload(state)
         status.mayHoldOnlyState = mayHoldOnlyState(state)
     }
 

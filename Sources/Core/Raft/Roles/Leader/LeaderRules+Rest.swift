@@ -23,7 +23,7 @@ extension LeaderRules {
         case .admin(.triggerSnapshot), .peer(.reply(.heartbeat, _)), .peer(.unreachable):
             false
         case .local(.tick), .local(.durable), .local(.applied), .local(.digested), .local(.snapshotBuilt),
-            .local(.commitWaiters), .local(.seals(.standing)):
+            .local(.commitWaiters), .local(.seals(.standing)), .local(.stateRoom(.price)):
             false
         // Attempts to reach a member that is down.
         case .local(.streamEnded(let peer, let id, _)): position(of: peer).map { progress[$0].stream == id } ?? false
@@ -80,6 +80,7 @@ extension LeaderRules {
     /// Whether there is nothing that a later heartbeat would do.
     private func isIdle(_ state: borrowing NodeState) -> Bool {
         guard state.repair == nil, state.seals.stop == nil, !hasUnsealedAnswers(state), !owesShapes(state),
+            admission.held.isEmpty, overload(state) == nil,
             progress.allSatisfy({ $0.facts.neededState == nil })
         else { return false }
         // Heartbeats carry the verdict, and bring the digests that it needs.

@@ -21,6 +21,7 @@ struct LeaderRules: RoleRules {
     var codedStates = CodedStateComparison()
     var repairPauses: [NodeID: RepairPause] = [:]
     var sealing = SealWork()
+    var admission = AdmissionWork()
     var survey = ReachSurvey()
     var origins = WriteOrigins()
     /// The ``DataCopies/changedZones`` that were last logged.
@@ -32,6 +33,7 @@ struct LeaderRules: RoleRules {
     var copies: [(through: LogIndex, zones: Int, call: PendingCompletion)] = []
     private(set) var gathered: [Proposal] = []
     private var gatheredBytes = 0
+    private(set) var gatheredCount = 0
     /// The index of the entry that begins this term. Until it is committed, this leader cannot know which older
     /// entries are committed (Raft §8).
     private(set) var openingIndex: LogIndex = 0
@@ -76,9 +78,11 @@ struct LeaderRules: RoleRules {
         let hasHandedOver = transfer?.isSent == true || membershipWork.hasRequestedElection
         if hasHandedOver { state.handedOverAt = state.now }
         // A proposal that is not in the log yet had no effect.
-        let notInLog = gathered.map(\.call) + giveUpReads(&state, &effects)
+        let notInLog = gathered.map(\.call) + admission.held.takeAll() + giveUpReads(&state, &effects)
         gathered = []
         gatheredBytes = 0
+        gatheredCount = 0
+        state.holdsProposals = false
         if !notInLog.isEmpty { effects.add(.fail(notInLog, state.notLeader())) }
         if hasHandedOver {
             state.handedOver.add(proposals, until: state.now + state.timing.electionTimeout.upperBound * 2)
@@ -108,7 +112,8 @@ struct LeaderRules: RoleRules {
         if state.leader == state.me { state.leader = nil }
     }
 
-    var uncommittedBytes: Int { proposals.byteCount }
+    var uncommittedBytes: Int { proposals.byteCount + admission.held.byteCount }
+    private var waitingBytes: Int { uncommittedBytes + gatheredBytes }
 
     func violation(_ state: borrowing NodeState) -> String? {
         let logEnd = state.log.last.index
@@ -124,16 +129,20 @@ struct LeaderRules: RoleRules {
         if state.isResting { return nil }
         let next = earliest(
             earliest(nextHeartbeat, earliest(nextAppend, nextNotice)), mayConfirmReads ? reads.nextRoundAt : nil)
-        return earliest(next, earliest(transfer?.deadline, membershipWork.stepDownDeadline))
+        let ending = earliest(transfer?.deadline, membershipWork.stepDownDeadline)
+        return earliest(next, state.holdsProposals ? earliest(ending, admission.held.nextExpiry) : ending)
     }
 
     // MARK: Proposals
 
-    mutating func propose(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) {
+    /// - Parameter hasWaited: whether it was held, and its turn has come.
+    mutating func propose(
+        _ proposal: Proposal, hasWaited: Bool = false, _ state: borrowing NodeState, _ effects: inout Effects
+    ) {
         let bytes = proposal.byteCount
         if proposal.ends != nil, isShortOfRoom(for: bytes, state) {
             // Some commands of the batch may still fit, or free space.
-            for single in proposal.split() { propose(single, state, &effects) }
+            for single in proposal.split() { propose(single, hasWaited: hasWaited, state, &effects) }
         } else if proposal.ends == nil, proposal.payload.count > state.settings.maximumCommandBytes {
             let error = RaftError(
                 .tooLarge,
@@ -167,27 +176,31 @@ struct LeaderRules: RoleRules {
         } else if knowsOfFullDisk(state), let error = lackOfRoom(for: proposal, state) {
             effects.add(.fail([proposal.call], error))
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
-            proposals.byteCount + gatheredBytes + bytes > limit,
-            proposals.byteCount + gatheredBytes > 0
+            waitingBytes + bytes > limit, !hasWaited,
+            // Commands that wait for their turn must not keep out those that need none.
+            case let ahead = proposal.waitsForTurn ? waitingBytes : proposals.byteCount + gatheredBytes,
+            ahead + bytes > limit, ahead > 0
         {
             state.settings.reached(.overloaded)
+            admission.overload = (admission.held.isEmpty ? .replication : .apply, state.now)
             let setting =
                 limit < state.settings.maximumUncommittedBytes
                 ? "this group's part of the host's maximumMemoryBytes" : "maximumUncommittedBytes"
             let error = RaftError(
                 .overloaded,
-                "\(proposals.byteCount + gatheredBytes) bytes wait to be committed; the limit is \(limit) (\(setting)). Try again soon"
+                "\(ahead) bytes wait to be committed; the limit is \(limit) (\(setting)). Try again soon"
             )
             effects.add(.fail([proposal.call], error))
-        } else {
+        } else if hasWaited || !holds(proposal, state, &effects) {
             gathered.append(proposal)
             gatheredBytes += bytes
+            gatheredCount += proposal.entryCount
         }
     }
 
     private func isShortOfRoom(for bytes: Int, _ state: borrowing NodeState) -> Bool {
         let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes)
-        return proposals.byteCount + gatheredBytes + bytes > limit || knowsOfFullDisk(state)
+        return waitingBytes + bytes > limit || knowsOfFullDisk(state)
     }
 
     mutating func appendGathered(_ state: inout NodeState, _ effects: inout Effects) {
@@ -197,7 +210,7 @@ struct LeaderRules: RoleRules {
         let first = state.log.last.index.next
         var builder = EntryBatch.Builder(
             first: first, term: state.currentTerm, reservingBytes: gatheredBytes,
-            count: gathered.reduce(0) { $0 + $1.entryCount })
+            count: gatheredCount)
         for proposal in gathered {
             if proposal.ends != nil { proposal.call.noteAppended(at: first.advanced(by: builder.count)) }
             proposal.forEachPayload { payload in
@@ -208,6 +221,7 @@ struct LeaderRules: RoleRules {
         if state.settings.tracer != nil { trace(gathered, from: first, &state, &effects) }
         gathered.empty()
         gatheredBytes = 0
+        gatheredCount = 0
         if let batch = builder.finish() {
             state.write(keeping: state.log.last, [batch], configurations: [], &effects)
             if batch.mayHoldSessions || state.settings.environment.isApplication {

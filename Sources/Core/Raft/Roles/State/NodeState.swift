@@ -139,6 +139,8 @@ struct NodeState: ~Copyable, Sendable {
     /// The callers of a stop that waits for a leadership transfer.
     var stopRequests: [PendingCompletion] = []
     var isStopping = false
+    /// Whether this node leads, and has ``HeldProposals``.
+    var holdsProposals = false
     /// See ``SealEvent/leaving``.
     var isLeaving = false
     /// See ``SealEvent/stuck(after:)``. Nil from the next replacement of the state on.
@@ -667,7 +669,7 @@ extension NodeState {
     /// Whether one of this node's rules waits until further entries are applied.
     var rulesAwaitEntries: Bool {
         !indexReads.isEmpty || floor != nil || isRebuilding || isStopping || snapshots.isWanted || logShortage != nil
-            || !traces.isEmpty || membership.currentID.index > lastApplied
+            || !traces.isEmpty || membership.currentID.index > lastApplied || holdsProposals
     }
 
     /// Whether a leader is known, and none of this node's rules waits for the state machine; see ``ApplyDelay``.

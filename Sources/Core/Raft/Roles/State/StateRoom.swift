@@ -26,6 +26,7 @@ struct StateRoom {
         case trap(RaftError?)
         /// The members have passed over this entry, and its retries through that one.
         case passed(LogID, through: LogIndex)
+        case price(Duration)
     }
 
     var ofLog: RaftError?
@@ -36,6 +37,8 @@ struct StateRoom {
     var trap: RaftError?
     /// The last entry that was passed over after a trap.
     var lastPassed: LogIndex = 0
+    /// See ``ApplyPace/takeNewPrice()``.
+    var price = Duration.zero
     /// Replaces ``NodeEnvironment/stateBudget``.
     var budget: StateBudget?
 }
@@ -77,6 +80,7 @@ extension NodeState {
     mutating func noteRoom(_ change: StateRoom.Change, _ effects: inout Effects) {
         switch change {
         case .budget(let budget): room.budget = budget
+        case .price(let price): room.price = price
         case .trap(let reason):
             room.trap = reason
             if let reason { effects.warn(reason.message) }

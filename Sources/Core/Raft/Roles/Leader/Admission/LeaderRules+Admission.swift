@@ -1,0 +1,87 @@
+// Admits only the commands that this leader can apply soon, so that an overload ends when its load does.
+//
+// Why it is safe: a held proposal is in no log, and passes all checks again when its turn comes. Those of one kind keep their
+// order, and a barrier keeps its place among the ordinary ones.
+
+/// What limits the writes of an overloaded cluster.
+public enum Overload: Hashable, Sendable, CustomStringConvertible {
+    /// The state machine: commands arrive faster than it applies them.
+    case apply
+    /// The disks or the network: ``Configuration/maximumUncommittedBytes`` is reached.
+    case replication
+
+    /// A sentence for people.
+    public var description: String {
+        switch self {
+        case .apply: "overloaded: commands arrive faster than the state machine applies them, and wait for their turn"
+        case .replication: "overloaded: commands arrive faster than the disks or the network take them"
+        }
+    }
+}
+
+/// What a leader remembers about its load.
+struct AdmissionWork: Sendable {
+    /// How long an overload is still reported. A sender pauses after a refusal.
+    static let reportTime = Duration.seconds(1)
+
+    var backlog = ApplyBacklog()
+    var held = HeldProposals()
+    var overload: (cause: Overload, at: Instant)?
+}
+
+extension LeaderRules {
+    /// Returns false if the proposal need not wait.
+    @inline(__always)
+    mutating func holds(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+        if admission.held.isEmpty, admission.backlog.room(gatheredCount: gatheredCount, state) >= proposal.entryCount {
+            return false
+        }
+        return hold(proposal, state, &effects)
+    }
+
+    @inline(never)
+    private mutating func hold(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+        let isBarrier = proposal.kind == .blank && !proposal.isNote
+        guard proposal.waitsForTurn || isBarrier && admission.held.hasOrdinary else { return false }
+        let finishingTime = ApplyBacklog.workTime * 2.5 + admission.backlog.commitTime * 3
+        if !admission.held.add(proposal, finishingTime: finishingTime, now: state.now) {
+            giveBack([proposal.call], state, &effects)
+        }
+        return true
+    }
+
+    private mutating func giveBack(_ calls: [PendingCall], _ state: borrowing NodeState, _ effects: inout Effects) {
+        admission.overload = (.apply, state.now)
+        let text = "commands arrive faster than node \(state.me) applies them; try again soon"
+        effects.add(.fail(calls, RaftError(.overloaded, text)))
+    }
+
+    /// Called at the end of each step while proposals are held, before the admitted ones are appended.
+    @inline(never)
+    mutating func admitHeld(_ state: borrowing NodeState, _ effects: inout Effects) {
+        // The backlog may never shrink then, and the checks refuse the commands.
+        let refusesAll =
+            transfer != nil || state.repair != nil || state.isLeaving || state.room.trap != nil
+            || state.room.ofState != nil
+        // A batch that adds little to the backlog stays whole.
+        let wholeCount = state.room.price > .zero ? Int(ApplyBacklog.workTime / 4 / state.room.price) : 0
+        var expired: [PendingCall] = []
+        while true {
+            if let proposal = admission.held.takeExpired(now: state.now) {
+                expired.append(proposal.call)
+                continue
+            }
+            let room = refusesAll ? .max : admission.backlog.room(gatheredCount: gatheredCount, state)
+            guard room > 0, let next = admission.held.takeNext(maximumCount: max(room, wholeCount)) else { break }
+            propose(next, hasWaited: true, state, &effects)
+        }
+        if !expired.isEmpty { giveBack(expired, state, &effects) }
+        if let since = admission.held.oldest, state.now - since > ApplyBacklog.workTime {
+            admission.overload = (.apply, state.now)
+        }
+    }
+
+    func overload(_ state: borrowing NodeState) -> Overload? {
+        admission.overload.flatMap { state.now - $0.at < AdmissionWork.reportTime ? $0.cause : nil }
+    }
+}
