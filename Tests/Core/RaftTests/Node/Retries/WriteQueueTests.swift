@@ -141,6 +141,29 @@ struct WriteQueueTests {
         #expect(queue.takeReady(inSessions: true, now: .zero).writes.first === writes[2])
     }
 
+    @Test("A small write passes the large ones that wait, and those still get their turn")
+    func sizes() {
+        var (queue, large) = queue(of: 20, bytes: 1 << 20)
+        #expect(queue.takeReady(inSessions: false, now: .zero).writes.count == 5)
+        let small = (0..<400).map { _ in
+            QueuedWrite(
+                EncodedCommand(Array(repeating: 0, count: 16_000), requiredVersion: 0, session: nil), deadline: .zero)
+        }
+        for write in small { queue.add(write) }
+        #expect(queue.takeReady(inSessions: false, now: .zero).writes.first === small[0])
+        for write in large[..<5] { queue.noteSuccess(of: write, replyBytes: 0, now: .zero) }
+        #expect(queue.takeReady(inSessions: false, now: .zero).writes.contains { $0 === large[5] })
+    }
+
+    @Test("A write that has ended holds no bytes, and its error names what the queue waits for")
+    func endedWrite() {
+        var (queue, writes) = queue(of: 2, bytes: 1000)
+        queue.wait(because: Self.refused, now: .zero)
+        let error = queue.end(writes[1], with: RaftError(.deadlineExceeded, "too late"))
+        #expect(error.message == "too late; the last obstacle: no leader" && error.outcome == .nothingHappened)
+        #expect(writes[1].command.bytes.isEmpty && writes[0].lastRefusal == nil)
+    }
+
     @Test("The pause doubles while refusals go on, and is short again after a quiet time")
     func pause() {
         var (pause, now) = (RetryPause(), Instant.zero)
