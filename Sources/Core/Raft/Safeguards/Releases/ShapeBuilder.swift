@@ -58,7 +58,7 @@ struct ShapeBuilder {
         guard depth < Self.maximumDepth, shape.nodes.count < Self.maximumNodeCount else { return Node(form: .unknown) }
         depth += 1
         defer { depth -= 1 }
-        guard type is any Decodable.Type else { return node(forUncoded: type) }
+        guard type is any Decodable.Type || type is any StandardContainer.Type else { return node(forUncoded: type) }
         if let scalar = Self.scalar(type) { return scalar }
         if let container = type as? any StandardContainer.Type {
             let key = container.keyType.map { position(of: $0) }
