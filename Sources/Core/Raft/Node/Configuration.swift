@@ -89,7 +89,7 @@ public struct Configuration: Sendable {
     /// The most bytes in forwarded writes that may wait for the leader's answer, up to 12 MiB. Above it, calls fail
     /// with `.overloaded`. A single larger write is allowed.
     public var maximumForwardedBytes = 8 << 20
-    /// The most bytes of uncommitted entries, up to 2 GiB. Above it, proposals fail with `.overloaded`.
+    /// The most bytes of commands that wait to be committed, up to 2 GiB. Above it, proposals fail with `.overloaded`.
     public var maximumUncommittedBytes = 64 << 20
     /// Whether entries and snapshots are compressed on their way to distant members, where that saves time. Compression
     /// needs libzstd.

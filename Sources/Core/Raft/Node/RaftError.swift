@@ -27,7 +27,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         ///
         /// Ask the node that ``RaftError/leader`` names. If it is nil, ask another node after a pause.
         public static let notLeader = Code("notLeader")
-        /// Too many calls, bytes or session replies wait: a limit of ``Configuration`` is reached. Nothing happened.
+        /// A limit of ``Configuration`` is reached, or the leader cannot apply the command in time. Nothing happened.
         ///
         /// This is backpressure. Back off with jitter, and try again.
         public static let overloaded = Code("overloaded")

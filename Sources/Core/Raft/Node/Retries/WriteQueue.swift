@@ -16,7 +16,7 @@ struct WriteQueue {
     /// One for each of the sessions, in their order.
     private var uses: [SessionUse] = []
     private var waiting = WaitingWrites()
-    private var window = SendWindow()
+    private var window = WriteWindow()
     /// Why writes wait; nil if only the node's own limits make them.
     private var obstacle: RaftError?
     private var underWayCount = 0

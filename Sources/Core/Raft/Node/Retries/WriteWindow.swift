@@ -1,7 +1,7 @@
 /// How many writes of one node may be under way. Pure.
 ///
 /// It has no limit until the leader gives commands back. The excess then waits unsent, where a caller that gives up costs nothing.
-struct SendWindow {
+struct WriteWindow {
     private static let minimum = 4
     /// For this long after a refusal, the limit is taken to be about right.
     private static let cautionTime = Duration.seconds(1)
