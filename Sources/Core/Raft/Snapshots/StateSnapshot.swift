@@ -66,15 +66,24 @@ public struct SnapshotContents {
     /// Returns the next `count` bytes, or fewer at the end. With `keeping`, they are also returned by the next read.
     package mutating func take(_ count: Int, keeping: Bool = false) throws -> [UInt8] {
         var bytes: [UInt8] = []
-        while bytes.count < count, let piece = try next() { bytes += piece }
-        if keeping || bytes.count > count { held = Array(bytes.dropFirst(keeping ? 0 : count)) }
-        return Array(bytes.prefix(count))
+        bytes.reserveCapacity(min(count, expectedCount))
+        while bytes.count < count, let piece = try next() {
+            let usedCount = min(piece.count, count - bytes.count)
+            bytes += piece[..<usedCount]
+            held = Array(piece[usedCount...])
+        }
+        if keeping { held = bytes + held }
+        return bytes
     }
+
+    /// How many bytes remain, so that an array for them need not grow and hold them twice. It has a limit, because the manifest
+    /// may be wrong.
+    private var expectedCount: Int { held.count + Int(min(reader.manifest.byteCount - offset, 1 << 30)) }
 
     /// Returns all remaining bytes, for a state machine that decodes them at once.
     public mutating func all() throws -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(Int(clamping: min(reader.manifest.byteCount - offset, 1 << 30)))
+        bytes.reserveCapacity(expectedCount)
         while let piece = try next() { bytes += piece }
         return bytes
     }
