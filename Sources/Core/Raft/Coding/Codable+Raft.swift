@@ -47,12 +47,15 @@ func read<Value: Decodable>(_ type: Value.Type, as kind: CBOR.Use, from bytes: A
 }
 
 /// Encodes a state, and decodes it once.
-private func verifiedBytes<State: Codable>(of state: State) throws -> [UInt8] {
+///
+/// - Parameter outerDepth: The number of containers that will be around it in the snapshot.
+func verifiedBytes<State: Codable>(of state: State, atDepth outerDepth: Int = 0) throws -> [UInt8] {
     var bytes: [UInt8] = []
     var originals = LargeCollections()
     try withEnoughStack(for: .state) { depth in
         originals = LargeCollections()
-        try CBOREncoder.encode(state, into: &bytes, refusesNaN: false, maximumDepth: depth, originals: originals)
+        try CBOREncoder.encode(
+            state, into: &bytes, refusesNaN: false, maximumDepth: depth - outerDepth, originals: originals)
     }
     let leniency = CodingMode.ofThread.leniency(for: .state)
     let isVerified =
@@ -140,9 +143,9 @@ extension ReplicatedOutput where Self: Codable & FixedWidthInteger {
 /// struct Votes: StateMachine, Codable { var counts: [String: Int] = [:] … }
 /// ```
 ///
-/// All of it is encoded at once, beside the machine: a snapshot of 1 GB needs two to three more while a snapshot is made or taken
-/// over. A larger one writes its own, with ``snapshot()`` and ``restore(_:through:)``. As with commands, add only optional
-/// properties.
+/// A snapshot is in memory as a whole while it is written or restored: see "Memory for snapshots" in
+/// `docs/operations/deploy.md`. A state that is too large for that writes its own, with ``snapshot()`` and
+/// ``restore(_:through:)``. As with commands, add only optional properties.
 ///
 /// A state that is or holds an object is encoded between two commands, which wait for it.
 ///

@@ -49,6 +49,11 @@ package enum CodedValue {
         return bytes
     }
 
+    /// The same, and checks that it can be decoded. That needs no copy of its large collections, but costs more for a small value.
+    package static func largeState(_ value: some Codable, atDepth depth: Int) throws -> [UInt8] {
+        try verifiedBytes(of: value, atDepth: depth)
+    }
+
     package static func state<Value: Decodable>(_: Value.Type, in bytes: ArraySlice<UInt8>) throws -> Value {
         try read(Value.self, as: .state, from: bytes)
     }

@@ -199,31 +199,80 @@ final class CBORDecoder: Decoder {
     private func value<Value: Decodable>(_ type: Value.Type, in form: TypeForm) throws -> Value {
         if type == [UInt8].self { return exactCast(try bytes(type)) }
         if form.coding == .data { return try data(type) }
-        return memberCount >= LargeCollections.minimumCount ? try large(type) : try own(type)
+        return innerCount >= LargeCollections.minimumCount ? try large(type) : try own(type)
     }
 
-    private var memberCount: Int {
+    /// The number of values in this one, at any depth.
+    private var innerCount: Int {
         switch token {
-        case .list(let count, _), .map(let count, _, _): count
+        case .list(_, let end), .map(_, let end, _): end - place - 1
         default: 0
         }
     }
 
     @inline(never)
     private func large<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        guard let original = whole.originals?.collection(of: type, at: codingPath),
-            let collection = type as? any LargeCollection.Type, try collection.decodeAndForgetElements(from: self)
-        else { return try own(type) }
-        return original
+        guard let collection = type as? any LargeCollection.Type else { return try own(type) }
+        state.reader = type
+        let steps = sequence(first: self) { $0.state.outer }.lazy.map(\.state.step)
+        if let original = whole.originals?.collection(of: type, at: steps) {
+            return try collection.decodeAndForgetElements(from: self) ? original : own(type)
+        }
+        guard memberCount >= LargeCollections.minimumCount, let value = try collection.decode(from: self) else {
+            return try own(type)
+        }
+        return value as! Value
     }
 
-    /// Decodes each value of a map, and keeps none. Returns false for anything but a map.
-    func decodeAndForgetValues<Value: Decodable>(_ type: Value.Type) throws -> Bool {
-        guard case .map(_, let end, _) = token else { return false }
-        var key = place + 1
-        while key < end {
-            _ = try member(type, whole.index.tokens[key + 1], place: key + 1, at: .position(key))
-            key = whole.index.place(after: key + 1)
+    /// Of a list or a map.
+    var memberCount: Int {
+        switch token {
+        case .list(let count, _), .map(let count, _, _): count
+        default: 0
+        }
+    }
+
+    /// Decodes the entries of a map, with no list of its keys.
+    ///
+    /// - Parameter visit: Returns false to give up.
+    /// - Returns: False if only the dictionary's own `init(from:)` can tell the result or the error.
+    func forEachEntry<Key, Value: Decodable>(
+        key makeKey: (String) -> Key?, value type: Value.Type, _ visit: (Key, Value) -> Bool
+    ) throws -> Bool {
+        guard case .map(_, let end, let isOrdered) = token else { return false }
+        let suspectCount = whole.suspects.count
+        var place = place + 1
+        while place < end {
+            let name = whole.index.key(at: place)
+            guard let key = makeKey(name) else { break }
+            let value: Value
+            do {
+                value = try member(type, whole.index.tokens[place + 1], place: place + 1, at: .key(name.codingKey))
+            } catch {
+                // A dictionary meets the keys in their order as strings, and reports the first fault.
+                if isOrdered { throw error }
+                break
+            }
+            guard isOrdered || whole.suspects.count == suspectCount, visit(key, value) else { break }
+            place = whole.index.place(after: place + 1)
+        }
+        guard place == end else {
+            whole.suspects.removeLast(whole.suspects.count - suspectCount)
+            return false
+        }
+        if whole.isStrict { note(unknownKeys: []) }
+        return true
+    }
+
+    /// Decodes each key and value of a list of pairs, and keeps none. Returns false for anything else.
+    func decodeAndForgetPairs<Key: Decodable & Hashable>(_: Key.Type, _ type: (some Decodable).Type) throws -> Bool {
+        guard case .list(let count, let end) = token, count.isMultiple(of: 2) else { return false }
+        var place = place + 1
+        while place < end {
+            let key = try member(Key.self, whole.index.tokens[place], place: place, at: .unnamed)
+            place = whole.index.place(after: place)
+            _ = try member(type, whole.index.tokens[place], place: place, at: .entry(of: key))
+            place = whole.index.place(after: place)
         }
         return true
     }

@@ -3,6 +3,9 @@
 /// They cannot go to their final place at once, because keys are sorted, counts come first, and a type may return to an
 /// earlier container. Moving them at each level would take quadratic time for a deep value, so they are put in order
 /// once, at the end.
+///
+/// The record of a member is larger than most fields. So once a draft has many, each finished value of plain data is compacted:
+/// its final bytes replace its records. No encoder can return to such a value, see ``TypeForm/isPlainData``.
 struct CBORDraft: ~Copyable {
     /// The members of a container. Each refers to the one before, so a copy of this does not see later ones.
     struct Members {
@@ -11,7 +14,10 @@ struct CBORDraft: ~Copyable {
     }
 
     enum Content {
+        /// A value in its final form: a scalar, or a container that was compacted.
         case scalar(Range<Int>)
+        /// Any number of elements in their final form, which share one member of a list.
+        case elements(Range<Int>)
         /// A whole list of scalars that is not empty.
         case scalars(Range<Int>)
         case list(Members)
@@ -22,13 +28,6 @@ struct CBORDraft: ~Copyable {
 
         /// A value that encodes nothing is an empty map, as an empty struct is.
         static var empty: Content { .map(Members()) }
-
-        var memberCount: Int {
-            switch self {
-            case .scalar, .scalars: 0
-            case .list(let members), .map(let members), .dictionary(let members): members.count
-            }
-        }
     }
 
     private struct Member {
@@ -38,14 +37,30 @@ struct CBORDraft: ~Copyable {
         var content: Content
     }
 
+    /// The size of a draft at some time. Between the marks before and after a value of plain data lies only that value.
+    struct Mark {
+        let memberCount: Int
+        let byteCount: Int
+    }
+
+    /// Values that begin before this member are not compacted, so small drafts pay nothing for it.
+    static var firstCompactedMember: Int { 1024 }
+
+    private let maximumDepth: Int
     private var pieces = UniqueBuffer<UInt8>()
     private var members = UniqueBuffer<Member>()
     private var hasOnlyASCIIKeys = true
+    /// Whether a compacted value has too many levels.
+    private var isTooDeep = false
     /// The members by key of each map that was searched, under the member that was its last one then.
     private var keyIndexes: [Int: [String: Int]]?
-    // Empty, except while the final bytes are written.
+    // Empty, except while final bytes are written.
     private var spareResult = UniqueBuffer<UInt8>()
     private var sparePending = UniqueBuffer<Pending>()
+
+    init(maximumDepth: Int) { self.maximumDepth = maximumDepth }
+
+    var mark: Mark { Mark(memberCount: members.count, byteCount: pieces.count) }
 
     /// Whether its buffers are small enough to be kept for another value.
     var isSmall: Bool { pieces.capacity <= 4096 && members.capacity <= 256 && spareResult.capacity <= 8192 }
@@ -81,9 +96,12 @@ struct CBORDraft: ~Copyable {
         return container.last
     }
 
-    mutating func add(_ value: some CBORScalar, to container: inout Members, key: String?) {
+    /// Returns the number of the member.
+    @discardableResult
+    mutating func add(_ value: some CBORScalar, to container: inout Members, key: String?) -> Int {
         let key = add(key: key)
         add(scalar(value), key: key, to: &container)
+        return container.last
     }
 
     mutating func set(_ member: Int, to content: Content) { members[member].content = content }
@@ -111,8 +129,25 @@ struct CBORDraft: ~Copyable {
         switch content {
         case .list(let list): list
         case .scalar(let range), .scalars(let range): split(range)
-        case .map, .dictionary: Members()
+        case .map, .dictionary, .elements: Members()
         }
+    }
+
+    /// Returns the members of a map that was compacted, so that more can be added. Other values have none.
+    mutating func entries(in range: Range<Int>) -> Members {
+        var map = Members()
+        guard pieces[range.lowerBound] & 0xE0 == CBOR.Major.map else { return map }
+        var bytes: [UInt8] = []
+        pieces.copy(range, to: &bytes)
+        var cursor = CBORCursor(bytes)
+        for _ in 0..<((try? cursor.take(.map)) ?? 0) {
+            guard let text = try? cursor.takeText() else { break }
+            let key = range.lowerBound + text.lowerBound..<range.lowerBound + text.upperBound
+            if !pieces.isASCII(key) { hasOnlyASCIIKeys = false }
+            try? cursor.skipValue()
+            add(.scalar(key.upperBound..<range.lowerBound + cursor.offset), key: key, to: &map)
+        }
+        return map
     }
 
     /// Makes members of bytes, or of a list that was written in one piece.
@@ -183,6 +218,68 @@ struct CBORDraft: ~Copyable {
             })
     }
 
+    // MARK: Compacting
+
+    /// Compacts a finished value of plain data, which is all that was added since the mark.
+    ///
+    /// - Parameter depth: The number of containers around the value.
+    mutating func compacted(_ content: Content, since mark: Mark, depth: Int) -> Content {
+        let memberCount = members.count - mark.memberCount
+        // Each level copies the bytes again. In a deep value they must be few for each member, or the time would be quadratic.
+        let bytesPerMember = depth < 16 ? 1 << 16 : 1 << 9
+        guard memberCount > 0, pieces.count - mark.byteCount <= memberCount * bytesPerMember else { return content }
+        var result = exchange(&spareResult, with: UniqueBuffer())
+        move(content, since: mark, depth: depth, into: &result)
+        let range = piece { $0.append(0..<result.count, of: result, discarding: true) }
+        result.removeAll()
+        spareResult = result
+        return .scalar(range)
+    }
+
+    /// Compacts the value of a member, which is all that was added after it.
+    mutating func compact(_ member: Int, depth: Int) {
+        let mark = Mark(memberCount: member + 1, byteCount: members[member].key.upperBound)
+        let content = compacted(members[member].content, since: mark, depth: depth)
+        members[member].content = content
+    }
+
+    /// Lets the last element of a list share a member with those before it, if their final bytes are adjacent.
+    ///
+    /// The element must be finished. Older copies of `list` become invalid.
+    mutating func joinLastElement(of list: inout Members) {
+        guard list.last == members.count - 1 else { return }
+        let last = members[list.last]
+        let range: Range<Int>
+        switch last.content {
+        case .scalar(let bytes), .scalars(let bytes): range = bytes
+        // An empty container has no bytes yet.
+        case .list(let inner) where inner.count == 0: range = piece { $0.append(CBOR.Major.list) }
+        case .map(let inner) where inner.count == 0, .dictionary(let inner) where inner.count == 0:
+            range = piece { $0.append(CBOR.Major.map) }
+        default: return
+        }
+        guard last.previous >= 0, case .elements(let earlier) = members[last.previous].content,
+            earlier.upperBound == range.lowerBound
+        else { return set(list.last, to: .elements(range)) }
+        set(last.previous, to: .elements(earlier.lowerBound..<range.upperBound))
+        _ = members.popLast()
+        list.last = last.previous
+    }
+
+    /// Appends the final bytes of a value, and removes all that was added since the mark.
+    mutating func move(_ content: Content, since mark: Mark, depth: Int, into bytes: inout UniqueBuffer<UInt8>) {
+        var pending = exchange(&sparePending, with: UniqueBuffer())
+        if depth + write(content, into: &bytes, pending: &pending, discards: true) > maximumDepth { isTooDeep = true }
+        sparePending = pending
+        pieces.removeAll(from: mark.byteCount)
+        members.removeAll(from: mark.memberCount)
+        // The numbers of the removed members will be used again.
+        keyIndexes = keyIndexes?.filter { $0.key < mark.memberCount }
+    }
+
+    /// Adds the collection that a sorter has got.
+    mutating func collection(from sorter: inout EntrySorter) -> Content { .scalar(piece { sorter.finish(into: &$0) }) }
+
     // MARK: Writing
 
     private struct Pending {
@@ -192,13 +289,14 @@ struct CBORDraft: ~Copyable {
     }
 
     /// Appends the final bytes of a value, or nothing if it has too many levels. Afterwards the draft must be reset.
-    mutating func write(_ content: Content, into bytes: inout [UInt8], maximumDepth: Int) throws {
-        if case .scalar(let range) = content { return pieces.copy(range, to: &bytes) }
+    mutating func write(_ content: Content, into bytes: inout [UInt8]) throws {
+        if isTooDeep { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
+        if case .scalar(let range) = content { return pieces.move(range, to: &bytes) }
         if case .map(let map) = content, map.count == 0 { return bytes.append(CBOR.Major.map) }
         var result = exchange(&spareResult, with: UniqueBuffer())
         var pending = exchange(&sparePending, with: UniqueBuffer())
         result.reserve(pieces.count + 2 * members.count)
-        guard write(content, into: &result, pending: &pending) <= maximumDepth else {
+        guard write(content, into: &result, pending: &pending, discards: true) <= maximumDepth else {
             throw CBOR.TooDeep(maximumDepth: maximumDepth)
         }
         // A large state is not in memory three times at once.
@@ -206,7 +304,7 @@ struct CBORDraft: ~Copyable {
             pieces = UniqueBuffer()
             members = UniqueBuffer()
         }
-        result.copy(0..<result.count, to: &bytes)
+        result.move(0..<result.count, to: &bytes)
         result.removeAll()
         spareResult = result
         sparePending = pending
@@ -224,16 +322,19 @@ struct CBORDraft: ~Copyable {
 
     /// Returns the number of levels.
     ///
-    /// - Parameter pending: The members that are still to be written, the next one last. Empty before and after.
-    private func write(_ content: Content, into bytes: inout UniqueBuffer<UInt8>, pending: inout UniqueBuffer<Pending>)
-        -> Int
-    {
+    /// - Parameters:
+    ///   - pending: The members that are still to be written, the next one last. Empty before and after.
+    ///   - discards: Whether the pieces of the value are never read again.
+    private func write(
+        _ content: Content, into bytes: inout UniqueBuffer<UInt8>, pending: inout UniqueBuffer<Pending>,
+        discards: Bool = false
+    ) -> Int {
         var (content, depth, deepest) = (content, 1, 1)
         while true {
             switch content {
-            case .scalar(let range): bytes.append(range, of: pieces)
+            case .scalar(let range), .elements(let range): bytes.append(range, of: pieces, discarding: discards)
             case .scalars(let range):
-                bytes.append(range, of: pieces)
+                bytes.append(range, of: pieces, discarding: discards)
                 deepest = max(deepest, depth + 1)
             case .list(let list):
                 push(list, depth: depth + 1, hasKeys: false, onto: &pending)

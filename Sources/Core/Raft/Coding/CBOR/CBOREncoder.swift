@@ -4,10 +4,10 @@ final class CBOREncoder: Encoder {
 
     /// What all encoders of a value share.
     final class Whole {
-        var draft = CBORDraft()
+        var draft: CBORDraft
         fileprivate var pool: CoderPool<CBOREncoder>
         /// Set while a snapshot is made.
-        fileprivate var originals: LargeCollections?
+        fileprivate let originals: LargeCollections?
         /// Set while a snapshot of objects is made.
         fileprivate var objects: SharedObjects?
         /// Set while a reply is hashed.
@@ -20,7 +20,9 @@ final class CBOREncoder: Encoder {
         /// Set if the bytes only serve to write JSON.
         let json: JSONWriter?
 
-        init(maximumDepth: Int, refusesNaN: Bool, json: JSONWriter?, isPooled: Bool) {
+        init(maximumDepth: Int, refusesNaN: Bool, json: JSONWriter?, originals: LargeCollections?, isPooled: Bool) {
+            draft = CBORDraft(maximumDepth: maximumDepth)
+            self.originals = originals
             self.maximumDepth = maximumDepth
             self.refusesNaN = refusesNaN
             self.json = json
@@ -113,8 +115,10 @@ final class CBOREncoder: Encoder {
         if let used = place?.take(), used.whole.maximumDepth == maximumDepth {
             spare = used
         } else {
-            spare = Spare(Whole(maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json, isPooled: isPooled))
-            spare.whole.originals = originals
+            spare = Spare(
+                Whole(
+                    maximumDepth: maximumDepth, refusesNaN: refusesNaN, json: json, originals: originals,
+                    isPooled: isPooled))
             spare.whole.objects = objects
             spare.whole.pairs = pairs
         }
@@ -127,8 +131,28 @@ final class CBOREncoder: Encoder {
     }
 
     /// Encodes an element of the set or dictionary that this encoder stands for.
-    func element(_ value: some Encodable) throws -> Content {
-        try whole.content(of: value, in: self, at: .unnamed, depth: depth + 1)
+    func element<Value: Encodable>(_ value: Value, at step: CodingStep = .unnamed) throws -> Content {
+        let mark = whole.draft.mark
+        let content = try whole.content(of: value, in: self, at: step, depth: depth + 1)
+        guard mark.memberCount >= CBORDraft.firstCompactedMember, TypeForm(of: Value.self).isPlainData else {
+            return content
+        }
+        return whole.draft.compacted(content, since: mark, depth: depth + 1)
+    }
+
+    /// The step to the value of a key, in a dictionary that is a list of pairs.
+    func step(toValueOf key: some Hashable) -> CodingStep { whole.originals == nil ? .unnamed : .entry(of: key) }
+
+    /// Whether the elements of a set or dictionary go through an ``EntrySorter``.
+    func needsSorter<Elements: Collection>(for elements: Elements) -> Bool {
+        elements.count >= LargeCollections.minimumCount && whole.pairs == nil && TypeForm(of: Elements.self).isPlainData
+    }
+
+    /// Appends the final bytes of an element, which must be plain data. Nothing of it stays in the draft.
+    func write(element: some Encodable, at step: CodingStep = .unnamed, into bytes: inout UniqueBuffer<UInt8>) throws {
+        let mark = whole.draft.mark
+        let content = try whole.content(of: element, in: self, at: step, depth: depth + 1)
+        whole.draft.move(content, since: mark, depth: depth + 1, into: &bytes)
     }
 
     // MARK: Changes
@@ -161,7 +185,9 @@ final class CBOREncoder: Encoder {
     }
 
     private func addScalar(_ value: some CBORScalar, _ key: String?) {
-        change(for: key) { whole.draft.add(value, to: &$0, key: key) }
+        var member = 0
+        change(for: key) { member = whole.draft.add(value, to: &$0, key: key) }
+        if key == nil, member >= CBORDraft.firstCompactedMember { joinLastElement() }
     }
 
     private func addNull(_ key: String?) {
@@ -179,7 +205,23 @@ final class CBOREncoder: Encoder {
         }
         let member = addMember(key)
         let content = try whole.content(of: value, in: self, at: step(), depth: depth + 1)
-        if let member { whole.draft.set(member, to: content) }
+        guard let member else { return }
+        whole.draft.set(member, to: content)
+        if member >= CBORDraft.firstCompactedMember { compact(member, of: Value.self, isElement: key == nil) }
+    }
+
+    @inline(never)
+    private func compact(_ member: Int, of type: Any.Type, isElement: Bool) {
+        guard TypeForm(of: type).isPlainData else { return }
+        whole.draft.compact(member, depth: depth + 1)
+        if isElement { joinLastElement() }
+    }
+
+    @inline(never)
+    private func joinLastElement() {
+        // The value around a finished one has a copy of its list, which must not see later elements.
+        guard !(state.home?.owner ?? self).state.isFinished else { return }
+        change(for: nil) { whole.draft.joinLastElement(of: &$0) }
     }
 
     private func nested(_ key: String?, at step: CodingStep) -> CBOREncoder {
@@ -225,6 +267,7 @@ final class CBOREncoder: Encoder {
     func container<Key: CodingKey>(keyedBy _: Key.Type) -> KeyedEncodingContainer<Key> {
         switch content {
         case .map(let members), .dictionary(let members): replace(with: .map(members), isContainer: true)
+        case .scalar(let range): replace(with: .map(whole.draft.entries(in: range)), isContainer: true)
         default: replace(with: .empty, isContainer: true)
         }
         guard let cached = containers?.entry(for: Key.self, orMake: { newCachedContainer(Key.self) }) else {
@@ -334,11 +377,17 @@ final class CBOREncoder: Encoder {
         let encoder = whole.encoder(in: outer, at: step, depth: depth)
         let form = TypeForm(of: Value.self)
         if !form.isPlainData { whole.objects?.note(value, in: encoder.fieldName) }
+        let start = whole.originals == nil ? 0 : whole.draft.mark.byteCount
         let content = try encoder.content(of: value, as: form.coding)
-        if content.memberCount >= LargeCollections.minimumCount { whole.originals?.add(value, at: encoder.codingPath) }
+        if let originals = whole.originals, whole.draft.mark.byteCount - start >= LargeCollections.minimumBytes {
+            originals.add(value, at: encoder.steps)
+        }
         if form.isPlainData { whole.pool.usedCount = usedCount }
         return content
     }
+
+    /// From this value outwards.
+    private var steps: some Sequence<CodingStep> { sequence(first: self) { $0.state.outer }.lazy.map(\.state.step) }
 
     @inline(__always)
     private func content<Value: Encodable>(of value: Value, as coding: TypeForm.Coding) throws -> Content {
@@ -372,7 +421,7 @@ final class CBOREncoder: Encoder {
 extension CBOREncoder.Whole {
     fileprivate func write(_ value: some Encodable, into bytes: inout [UInt8]) throws {
         let content = try content(of: value, in: nil, at: .unnamed, depth: 0)
-        try draft.write(content, into: &bytes, maximumDepth: maximumDepth)
+        try draft.write(content, into: &bytes)
     }
 
     /// Makes it ready for the next value. Returns false if it is too large to be kept.

@@ -1,7 +1,8 @@
 /// Bytes that are known to be one value, and a token for each value in them, in their order.
 ///
 /// All bytes are checked before a type reads any, so the verdict does not depend on which fields it asks for. Time and memory
-/// are linear in the number of bytes.
+/// are linear in the number of bytes. A token is larger than most fields, so those of a large value are made again when they are
+/// read: see ``TokenPages``.
 struct CBORIndex: ~Copyable {
     enum Token {
         case null
@@ -23,9 +24,34 @@ struct CBORIndex: ~Copyable {
         case map(count: Int, end: Int, isOrdered: Bool)
     }
 
+    /// The tokens, by their places.
+    struct Tokens: ~Copyable {
+        /// All tokens of a small value. For a large one, those of the page that is being scanned, and none afterwards.
+        fileprivate var buffer = UniqueBuffer<Token>()
+        fileprivate var pages: TokenPages?
+
+        /// How many tokens are in memory at most.
+        var capacity: Int { buffer.capacity + (pages?.capacity ?? 0) }
+
+        @inline(__always)
+        subscript(place: Int) -> Token {
+            UInt(bitPattern: place) < UInt(bitPattern: buffer.count) ? buffer[place] : paged(place)
+        }
+
+        @inline(never)
+        private func paged(_ place: Int) -> Token { pages!.token(at: place) }
+    }
+
+    /// A value of more bytes has its tokens in pages.
+    static var maximumUnpagedBytes: Int { 256 << 10 }
+
     // No property is a `let`: Swift 6.2.3 would then refuse the mutating call in the initializer.
     private(set) var bytes: ArraySlice<UInt8> = []
-    private(set) var tokens = UniqueBuffer<Token>()
+    private(set) var tokens = Tokens()
+    /// The place of the first token in the buffer.
+    private var firstPlace = 0
+    /// The number of tokens at which the buffer is emptied.
+    private var pageSize = Int.max
     private var offset = 0
     private var end = 0
     private(set) var maximumDepth = 0
@@ -49,13 +75,70 @@ struct CBORIndex: ~Copyable {
         offset = bytes.startIndex
         end = bytes.endIndex
         self.maximumDepth = maximumDepth
-        tokens.removeAll()
+        tokens.buffer.removeAll()
+        firstPlace = 0
+        let isPaged = bytes.count > Self.maximumUnpagedBytes
+        pageSize = isPaged ? TokenPages.pageSize : .max
+        tokens.pages = isPaged ? TokenPages(bytes) : nil
         try bytes.withIndexedBytes { _ = try scan($0, depth: 0, followedBy: 0) }
+        if isPaged { tokens.buffer.removeAll() }
         guard restCount == 0 else { throw CBOR.Malformed(description: "\(restCount) bytes follow the value") }
     }
 
     /// Releases the bytes, which may be a slice of a whole batch.
-    mutating func unload() { bytes = [] }
+    mutating func unload() {
+        bytes = []
+        tokens.pages = nil
+    }
+
+    // MARK: Pages
+
+    /// Makes the tokens of a page again, from bytes that were checked.
+    ///
+    /// - Parameter spanning: By their places, the containers that end in a later page.
+    static func page(of bytes: ArraySlice<UInt8>, firstPlace: Int, spanning: [Int: Token]) -> UniqueBuffer<Token> {
+        var index = CBORIndex()
+        index.bytes = bytes
+        index.offset = bytes.startIndex
+        index.end = bytes.endIndex
+        index.maximumDepth = .max
+        index.firstPlace = firstPlace
+        index.tokens.buffer.reserve(TokenPages.pageSize)
+        do { try bytes.withIndexedBytes { try index.scanPage($0, spanning: spanning) } } catch {
+            preconditionFailure("bytes that were checked are malformed: \(error)")
+        }
+        return exchange(&index.tokens.buffer, with: UniqueBuffer())
+    }
+
+    private mutating func scanPage(_ all: IndexedBytes, spanning: [Int: Token]) throws {
+        while restCount > 0 {
+            let first = all[offset]
+            if first & 0xE0 == CBOR.Major.list || first & 0xE0 == CBOR.Major.map, let token = spanning[nextPlace] {
+                offset += 1
+                _ = try argument(of: first)
+                tokens.buffer.append(token)
+            } else {
+                try scan(all, depth: 0, followedBy: 0)
+            }
+        }
+    }
+
+    @inline(never)
+    private mutating func beginPage() {
+        tokens.pages?.beginPage(at: offset)
+        firstPlace = nextPlace
+        tokens.buffer.removeAll()
+    }
+
+    /// Sets the token of a container whose members have been scanned.
+    @inline(__always)
+    private mutating func close(_ token: Token, at place: Int) {
+        if place >= firstPlace {
+            tokens.buffer[place - firstPlace] = token
+        } else {
+            tokens.pages?.keep(token, at: place)
+        }
+    }
 
     // MARK: Reading
 
@@ -96,9 +179,8 @@ struct CBORIndex: ~Copyable {
         // ASCII texts are equal only if their bytes are.
         if isOrdered {
             var name = name
-            let (found, isASCII) = name.withUTF8 { name in (place(ofBytes: name, from: map + 1, to: end), name.isASCII)
-            }
-            if isASCII { return found }
+            if let found = name.withUTF8({ place(ofBytes: $0, from: map + 1, to: end) }) { return found }
+            if name.withUTF8(\.isASCII) { return nil }
         }
         var key = map + 1
         while key < end {
@@ -123,6 +205,7 @@ struct CBORIndex: ~Copyable {
     // MARK: Scanning
 
     private var restCount: Int { end - offset }
+    private var nextPlace: Int { firstPlace + tokens.buffer.count }
 
     /// Adds the tokens of one value.
     ///
@@ -131,15 +214,16 @@ struct CBORIndex: ~Copyable {
     @discardableResult @inline(__always)
     private mutating func scan(_ all: IndexedBytes, depth: Int, followedBy laterCount: Int) throws -> Range<Int>? {
         guard depth < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
+        if tokens.buffer.count == pageSize { beginPage() }
         let first = all[try take(1).lowerBound]
         switch first & 0xE0 {
-        case CBOR.Major.unsigned: tokens.append(.unsigned(try argument(of: first)))
-        case CBOR.Major.negative: tokens.append(.negative(try argument(of: first)))
-        case CBOR.Major.bytes: tokens.append(.bytes(try take(argument(of: first))))
+        case CBOR.Major.unsigned: tokens.buffer.append(.unsigned(try argument(of: first)))
+        case CBOR.Major.negative: tokens.buffer.append(.negative(try argument(of: first)))
+        case CBOR.Major.bytes: tokens.buffer.append(.bytes(try take(argument(of: first))))
         case CBOR.Major.text: return try scanText(all, take(argument(of: first)))
         case CBOR.Major.list: try scanList(all, count: argument(of: first), depth: depth, followedBy: laterCount)
         case CBOR.Major.map: try scanMap(all, count: argument(of: first), depth: depth, followedBy: laterCount)
-        default: tokens.append(try simple(first))
+        default: tokens.buffer.append(try simple(first))
         }
         return nil
     }
@@ -150,7 +234,7 @@ struct CBORIndex: ~Copyable {
         guard isASCII || bytes.text(at: range) != nil else {
             throw CBOR.Malformed(description: "text that is not UTF-8")
         }
-        tokens.append(.text(range))
+        tokens.buffer.append(.text(range))
         return isASCII && range.count <= 256 ? range : nil
     }
 
@@ -160,22 +244,22 @@ struct CBORIndex: ~Copyable {
         guard let count = Int(exactly: count), count <= restCount - laterCount else {
             throw CBOR.Malformed(description: "lists announce more values than fit into \(restCount) bytes")
         }
-        let place = tokens.count
-        tokens.append(.null)
-        tokens.reserve(count)
+        let place = nextPlace
+        tokens.buffer.append(.null)
+        if count < pageSize { tokens.buffer.reserve(count) }
         for rest in (0..<count).reversed() { try scan(all, depth: depth + 1, followedBy: laterCount + rest) }
-        tokens[place] = .list(count: count, end: tokens.count)
+        close(.list(count: count, end: nextPlace), at: place)
     }
 
     @inline(never)
     private mutating func scanMap(_ all: IndexedBytes, count: UInt64, depth: Int, followedBy laterCount: Int) throws {
-        let place = tokens.count
-        tokens.append(.null)
+        let place = nextPlace
+        tokens.buffer.append(.null)
         var (isOrdered, previous) = (true, Range<Int>?.none)
         for _ in 0..<count {
-            let keyPlace = tokens.count
+            let keyOffset = offset
             let key = try scan(all, depth: depth + 1, followedBy: laterCount)
-            guard case .text = tokens[keyPlace] else {
+            guard key != nil || all[keyOffset] & 0xE0 == CBOR.Major.text else {
                 throw CBOR.Malformed(description: "a key that is no text", mayBeOtherForm: true)
             }
             if let key, previous.map({ all[$0].compare(to: all[key]) < 0 }) ?? true {
@@ -185,7 +269,7 @@ struct CBORIndex: ~Copyable {
             }
             try scan(all, depth: depth + 1, followedBy: laterCount)
         }
-        tokens[place] = .map(count: Int(count), end: tokens.count, isOrdered: isOrdered)
+        close(.map(count: Int(count), end: nextPlace, isOrdered: isOrdered), at: place)
     }
 
     private mutating func simple(_ first: UInt8) throws -> Token {

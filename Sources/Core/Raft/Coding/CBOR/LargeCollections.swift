@@ -4,61 +4,38 @@
 /// their elements is decoded and forgotten. The type around one then gets the original, and can still check it.
 final class LargeCollections {
     private struct Place: Hashable {
+        /// The time to find a place grows with its depth, and each level of a tree may be large.
+        private static let maximumDepth = 32
+
         let type: ObjectIdentifier
         let path: [String]
 
-        init(_ type: Any.Type, _ path: [any CodingKey]) {
+        /// - Parameter steps: From the value outwards.
+        init?(_ type: Any.Type, _ steps: some Sequence<CodingStep>) {
+            let steps = Array(steps.prefix(Self.maximumDepth + 1))
+            guard steps.count <= Self.maximumDepth else { return nil }
             self.type = ObjectIdentifier(type)
-            self.path = path.map(\.stringValue)
+            path = steps.compactMap(\.name)
         }
     }
 
-    static let minimumCount = 1024
+    /// The number of values from which a collection is large.
+    static var minimumCount: Int { 1024 }
+    /// The encoder keeps no smaller collection. Verifying makes a copy of it.
+    static var minimumBytes: Int { 8 << 10 }
 
-    /// Nil for a place that several have, as the values of a dictionary do while they are encoded.
+    /// Nil for a place that several have, as the elements of a set do while they are encoded.
     private var collections: [Place: Any?] = [:]
 
     var isEmpty: Bool { collections.isEmpty }
 
-    func add<Value>(_ value: Value, at path: [any CodingKey]) {
-        guard Value.self is any LargeCollection.Type else { return }
-        let place = Place(Value.self, path)
+    func add<Value>(_ value: Value, at steps: some Sequence<CodingStep>) {
+        guard Value.self is any LargeCollection.Type, let place = Place(Value.self, steps) else { return }
         collections.updateValue(collections[place] == nil ? value : nil, forKey: place)
     }
 
-    func collection<Value>(of type: Value.Type, at path: [any CodingKey]) -> Value? {
-        guard case let value?? = collections[Place(type, path)] else { return nil }
+    func collection<Value>(of type: Value.Type, at steps: some Sequence<CodingStep>) -> Value? {
+        guard let place = Place(type, steps), case let value?? = collections[place] else { return nil }
         return value as? Value
-    }
-}
-
-/// A collection of the standard library, which can be decoded if each of its elements can.
-protocol LargeCollection {
-    /// Returns false if that does not prove that the collection can be decoded.
-    static func decodeAndForgetElements(from decoder: CBORDecoder) throws -> Bool
-}
-
-extension Array: LargeCollection where Element: Decodable {
-    static func decodeAndForgetElements(from decoder: CBORDecoder) throws -> Bool {
-        var elements = try decoder.unkeyedContainer()
-        while !elements.isAtEnd { _ = try elements.decode(Element.self) }
-        return true
-    }
-}
-
-extension Set: LargeCollection where Element: Decodable {
-    static func decodeAndForgetElements(from decoder: CBORDecoder) throws -> Bool {
-        try [Element].decodeAndForgetElements(from: decoder)
-    }
-}
-
-extension Dictionary: LargeCollection where Key: Decodable, Value: Decodable {
-    static func decodeAndForgetElements(from decoder: CBORDecoder) throws -> Bool {
-        if Key.self == String.self || Key.self == Int.self { return try decoder.decodeAndForgetValues(Value.self) }
-        // Such a key may refuse its own text.
-        if Key.self is any CodingKeyRepresentable.Type { return false }
-        var pairs = try decoder.unkeyedContainer()
-        while !pairs.isAtEnd { _ = try (pairs.decode(Key.self), pairs.decode(Value.self)) }
-        return true
     }
 }

@@ -40,7 +40,16 @@ struct UniqueBuffer<Element>: ~Copyable {
         capacity = max(count + more, 2 * capacity, 960 / MemoryLayout<Element>.stride)
         let larger = UnsafeMutablePointer<Element>.allocate(capacity: capacity)
         if let start {
-            larger.moveInitialize(from: start, count: count)
+            // In steps, so that a large buffer is not in memory twice.
+            let stepCount = max(1, Pages.stepBytes / MemoryLayout<Element>.stride)
+            var movedCount = 0
+            while count - movedCount > stepCount {
+                (larger + movedCount).moveInitialize(from: start + movedCount, count: stepCount)
+                Pages.release(
+                    UnsafeRawBufferPointer(start: start + movedCount, count: stepCount * MemoryLayout<Element>.stride))
+                movedCount += stepCount
+            }
+            (larger + movedCount).moveInitialize(from: start + movedCount, count: count - movedCount)
             start.deallocate()
         }
         start = larger
@@ -60,11 +69,59 @@ struct UniqueBuffer<Element>: ~Copyable {
         count = 0
     }
 
+    /// Keeps the capacity.
+    mutating func removeAll(from index: Int) {
+        precondition(index >= 0 && index <= count)
+        start?.advanced(by: index).deinitialize(count: count - index)
+        count = index
+    }
+
     @inline(__always)
     mutating func popLast() -> Element? {
         guard count > 0 else { return nil }
         defer { count -= 1 }
         return address(count - 1).move()
+    }
+}
+
+/// An array of a fixed size that can be changed through a constant, so that no access needs a check for exclusivity.
+struct FixedBuffer<Element>: ~Copyable {
+    private let elements: UnsafeMutableBufferPointer<Element>
+
+    init(repeating element: Element, count: Int) {
+        elements = .allocate(capacity: count)
+        elements.initialize(repeating: element)
+    }
+
+    deinit { elements.deinitialize().deallocate() }
+
+    @inline(__always)
+    subscript(index: Int) -> Element {
+        get { address(index).pointee }
+        nonmutating set { address(index).pointee = newValue }
+    }
+
+    @inline(__always)
+    private func address(_ index: Int) -> UnsafeMutablePointer<Element> {
+        precondition(UInt(bitPattern: index) < UInt(bitPattern: elements.count))
+        return elements.baseAddress! + index
+    }
+}
+
+/// Returns parts of a buffer to the system. An allocator could only take back the whole buffer, and might keep it.
+private enum Pages {
+    /// Less is not worth a system call.
+    static var minimumBytes: Int { 16 << 10 }
+    /// How much is copied before its source is released.
+    static var stepBytes: Int { 1 << 20 }
+
+    /// Releases the pages that lie wholly within the memory. It stays valid, and may read as zeros.
+    static func release(_ memory: UnsafeRawBufferPointer) {
+        let mask = UInt(sysconf(Int32(_SC_PAGESIZE))) - 1
+        let start = (UInt(bitPattern: memory.baseAddress) + mask) & ~mask
+        let end = (UInt(bitPattern: memory.baseAddress) + UInt(memory.count)) & ~mask
+        // If it fails, the pages only stay in memory.
+        if start < end { _ = madvise(UnsafeMutableRawPointer(bitPattern: start), Int(end - start), MADV_DONTNEED) }
     }
 }
 
@@ -95,6 +152,34 @@ extension UniqueBuffer<UInt8> {
     }
 
     func copy(_ range: Range<Int>, to bytes: inout [UInt8]) { bytes.append(contentsOf: part(range)) }
+
+    /// Gives up the memory of a part. Its bytes have any value afterwards.
+    func discard(_ range: Range<Int>) { Pages.release(UnsafeRawBufferPointer(part(range))) }
+
+    /// - Parameter discarding: Whether to discard the part in the other buffer, so that a large one is not in memory twice.
+    @inline(__always)
+    mutating func append(_ range: Range<Int>, of other: borrowing Self, discarding: Bool) {
+        guard range.count >= Pages.minimumBytes, discarding else { return append(range, of: other) }
+        reserve(range.count)
+        other.drain(range) { append(copying: $0) }
+    }
+
+    /// Appends a part to an array, and discards it here.
+    @inline(__always)
+    func move(_ range: Range<Int>, to bytes: inout [UInt8]) {
+        if range.count < Pages.stepBytes { return copy(range, to: &bytes) }
+        bytes.reserveCapacity(bytes.count + range.count)
+        drain(range) { bytes.append(contentsOf: $0) }
+    }
+
+    @inline(never)
+    private func drain(_ range: Range<Int>, into append: (UnsafeBufferPointer<UInt8>) -> Void) {
+        for first in stride(from: range.lowerBound, to: range.upperBound, by: Pages.stepBytes) {
+            let step = first..<Swift.min(first + Pages.stepBytes, range.upperBound)
+            append(part(step))
+            discard(step)
+        }
+    }
 
     @inline(__always)
     func isASCII(_ range: Range<Int>) -> Bool { part(range).isASCII }
