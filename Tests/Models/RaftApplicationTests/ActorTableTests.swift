@@ -130,6 +130,18 @@ struct ActorTableTests {
         return calls.withLock { [$0.encodings, $0.decodings] }
     }
 
+    @Test("A large actor has the same bytes, and is saved only if it can be read back")
+    func largeActor() throws {
+        var pair = try Pair(count: 3)
+        try pair.change(Pair.id(1)) {
+            $0.number = 13
+            $0.blob = Array(repeating: 7, count: SavedPage.largeByteCount)
+        }
+        Note.$unreadable.withValue(13) { _ = #expect(throws: RaftError.self) { try pair.pages() } }
+        let isSame = try pair.pages() == pair.model.pages()
+        #expect(isSame)
+    }
+
     @Test("A table and its copies have the actors, snapshots and hashes of a dictionary", .exhaustive, arguments: 1...8)
     func model(seed: Int) throws {
         var (pair, random) = (try Pair(), SeededGenerator(seed: UInt64(seed)))

@@ -14,16 +14,21 @@ extension ActorTable {
             var changes = Self.sortedChanges(in: contents)
             var (written, kept, next) = (SavedPage.Builder(), SavedPage.Builder(), SavedActors.Position())
             var byteCount = 0
+            // For each row that was written and not flushed: whether it stays as bytes.
+            var keepsRow: [Bool] = []
             func flush() throws {
                 for page in exchange(&written.pages, with: []) {
                     byteCount += page.bytes.count
                     try sink(page.bytes)
+                    // From the finished page, so that both share its bytes if all rows stay.
+                    for rows in keepsRow.prefix(page.count).indices(where: { $0 }).ranges { kept.add(rows, of: page) }
+                    keepsRow.removeFirst(page.count)
                 }
             }
             func copy(upTo end: SavedActors.Position) throws {
                 for (page, rows) in saved.runs(from: next, upTo: end) {
                     written.add(rows, of: page)
-                    kept.add(rows, of: page)
+                    keepsRow += repeatElement(true, count: rows.count)
                     try flush()
                 }
             }
@@ -36,9 +41,8 @@ extension ActorTable {
                 guard let cell else { continue }
                 current.withLock { $0 = id }
                 changes[number].isSaved = cell.changeCount.load(ordering: .relaxed) < AnyCell.busyCount
-                let state = try Self.bytes(of: cell, id, type)
-                written.add(id, birth: cell.birth, state: state)
-                if changes[number].isSaved { kept.add(id, birth: cell.birth, state: state) }
+                written.add(id, birth: cell.birth, state: try Self.bytes(of: cell, id, type))
+                keepsRow.append(changes[number].isSaved)
                 try flush()
             }
             try copy(upTo: saved.end)
@@ -67,8 +71,17 @@ extension ActorTable {
         -> [UInt8]
     {
         do {
-            let bytes = try CodedValue.state(state(in: cell) as Target, atDepth: SavedPage.Builder.depth)
-            if cell.changeCount.load(ordering: .relaxed) > 0 { _ = try CodedValue.state(type, from: bytes) }
+            let actor: Target = state(in: cell)
+            var bytes = try CodedValue.state(actor, atDepth: SavedPage.Builder.depth)
+            if cell.changeCount.load(ordering: .relaxed) > 0 {
+                if bytes.count <= SavedPage.largeByteCount {
+                    _ = try CodedValue.state(type, from: bytes)
+                } else {
+                    // Encoding it once more takes far less memory than a decoded copy.
+                    bytes = []
+                    bytes = try CodedValue.largeState(actor, atDepth: SavedPage.Builder.depth)
+                }
+            }
             cell.changeCount.store(0, ordering: .relaxed)
             return bytes
         } catch {

@@ -5,6 +5,8 @@ internal import Raft
 /// An actor's birth is the index of the entry that created it.
 final class SavedPage: Sendable {
     static let capacity = 256
+    /// From this size on, a copy of a state or a column costs more than the time to avoid it.
+    static let largeByteCount = 4 << 20
 
     /// In the order of their bytes.
     private enum Column: Int, CaseIterable { case births, ids, states }
@@ -144,7 +146,7 @@ final class SavedPage: Sendable {
                 starts.append(first)
                 starts += ends[column].lazy.map { first + $0 }
                 bytes += values[column]
-                values[column].removeAll(keepingCapacity: true)
+                values[column].removeAll(keepingCapacity: values[column].count <= largeByteCount)
                 ends[column].removeAll(keepingCapacity: true)
             }
             pages.append(SavedPage(bytes: bytes, starts: starts, terms: terms))
