@@ -73,7 +73,7 @@ struct SealLedgerTests {
         struct Failure: Error, Codable {}
         struct Jobs: Codable, ReplicatedOutput { var owners: [[Int]: String]? }
         func hash<Output>(_ output: Output) throws -> UInt64 {
-            let codec = try #require(OutputCodec<Output>.found)
+            guard let codec = OutputCodec<Output>.found else { throw OutputCodec<Output>.missing }
             return codec.encode(output).withUnsafeBytes(codec.hash) &+ (codec.hashOfPairs?(output) ?? 0)
         }
         let one = [[1]: "ann", [2, 3]: "bob"]
@@ -97,7 +97,7 @@ struct SealLedgerTests {
     func objects() throws {
         final class Account: Codable { var balance = 0 }
         func isHashed<Output>(_: Output.Type) throws -> Bool {
-            let codec = try #require(OutputCodec<Output>.found)
+            guard let codec = OutputCodec<Output>.found else { throw OutputCodec<Output>.missing }
             return [UInt8(1)].withUnsafeBytes(codec.hash) != [UInt8(2)].withUnsafeBytes(codec.hash)
         }
         #expect(try !isHashed([Account].self))
