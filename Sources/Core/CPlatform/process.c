@@ -1,8 +1,11 @@
 #include "bodies.h"
 
+#include <errno.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #if RAFT_LINUX
@@ -41,6 +44,26 @@ void raft_trim_memory(void) {
 }
 
 void raft_buffer_by_line(void) { setvbuf(stdout, NULL, _IOLBF, 0); }
+
+static void *exit_soon(void *code) {
+    struct timespec rest = {.tv_sec = 1};
+    while (nanosleep(&rest, &rest) != 0 && errno == EINTR) {}
+    _exit((int)(intptr_t)code);
+}
+
+// A flush of all streams takes the lock of each, and a thread that waits in readLine() keeps that of standard input. Without
+// the flush, a program would lose what it has written to its own files.
+void raft_exit(int code) {
+    pthread_t thread;
+    const bool has_deadline = pthread_create(&thread, NULL, exit_soon, (void *)(intptr_t)code) == 0;
+    // First, because it may come after a locked stream.
+    if (ftrylockfile(stdout) == 0) {
+        fflush(stdout);
+        funlockfile(stdout);
+    }
+    if (has_deadline) fflush(NULL);
+    _exit(code);
+}
 
 #ifdef __linux__
 

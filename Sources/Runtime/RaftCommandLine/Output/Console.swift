@@ -81,11 +81,8 @@ package enum Console {
     /// Exits immediately. Every exit of the program goes through here.
     ///
     /// `exit` would run the exit handlers of libraries (OpenSSL, C++), which destroy objects that threads of SwiftNIO,
-    /// Dispatch and name lookups still use.
-    package static func leave(_ code: Int32) -> Never {
-        fflush(nil)
-        _exit(code)
-    }
+    /// Dispatch and name lookups still use. Those of the program may wait for its locks, and so may a flush.
+    package static func leave(_ code: Int32) -> Never { raft_exit(code) }
 
     /// Opens a file that fails on use in place of each closed standard stream.
     ///

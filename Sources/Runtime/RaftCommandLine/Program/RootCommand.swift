@@ -41,7 +41,12 @@ extension RootCommand {
                 Console.leave(failure.code.rawValue)
             }
             let (code, message) = (exitCode(for: error), fullMessage(for: error))
-            if code == .success, !message.isEmpty { print(message) } else { Console.error(message, prefix: "") }
+            if code == .success, !message.isEmpty {
+                // `print` would wait for the lock of standard output, which the program may hold.
+                _ = Console.write(1, Array("\(message)\n".utf8))
+            } else {
+                Console.error(message, prefix: "")
+            }
             Console.leave(code == .validationFailure ? Failure.Code.usage.rawValue : code.rawValue)
         }
         Console.leave(0)
