@@ -1,3 +1,4 @@
+import Dispatch
 import Logging
 import RaftApplication
 import TestSupport
@@ -47,6 +48,25 @@ private struct Biller: ReplicatedApplication, Codable {
     mutating func gaveUp(on effect: Int, id: EffectID, reason: String, in context: inout Context) { hasGivenUp = true }
 }
 
+private struct Mailer: ReplicatedApplication, Codable {
+    enum Order: ReplicatedCommand, Codable {
+        case send(count: Int)
+        case block
+    }
+    typealias Effect = Int
+
+    static let blockedCount = Locked(0)
+    static let gate = DispatchSemaphore(value: 0)
+
+    func apply(_ order: Order, in context: inout Context) {
+        guard case .send(let count) = order else {
+            Self.blockedCount.withLock { $0 += 1 }
+            return Self.gate.wait()
+        }
+        for number in 0..<count { context.request(number) }
+    }
+}
+
 /// Generic code, which does not know whether it has an application.
 private func withNodes<Machine: StateMachine & Sendable>(
     _ machine: Machine, _ body: (_ leader: RaftNode<Machine>, _ follower: RaftNode<Machine>) async throws -> Void
@@ -83,6 +103,23 @@ struct ApplicationOnNodeTests {
             #expect(try await follower.query(Till.Total(), .atLeast(id.index)) == 2)
             _ = try await follower.write(.init(amount: 3, delay: .milliseconds(10)))
             try await eventually("the effect") { effects.withLock { $0 == [5] } }
+        }
+    }
+
+    @Test("Effects go on in their order while the state machine is busy")
+    func effectsBesideCommands() async throws {
+        try await withNodes(Mailer()) { leader, _ in
+            let sent = Locked<[Int]>([])
+            async let _ = leader.performEffects(maximumConcurrent: 1) { number, _ in
+                sent.withLock { $0.append(number) }
+                try await eventually("both members are busy") { Mailer.blockedCount.withLock { $0 == 2 } }
+            }
+            try await leader.write(.send(count: 200))
+            try await eventually("the first effect") { sent.withLock { !$0.isEmpty } }
+            defer { for _ in 0..<2 { Mailer.gate.signal() } }
+            try leader.submit(.block)
+            try await eventually("all effects") { sent.withLock { $0.count == 200 } }
+            #expect(sent.withLock { $0 } == Array(0..<200))
         }
     }
 

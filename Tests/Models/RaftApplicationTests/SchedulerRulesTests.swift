@@ -47,6 +47,22 @@ struct SchedulerRulesTests {
         return id
     }
 
+    @Test("Between two steps, only free slots are refilled: with retries by turns, and never with a dropped effect")
+    mutating func refill() {
+        let ids = (1...6).map { request(LogIndex($0)) }
+        let first = step(at: 0, slotCount: 2).start
+        func refill(at seconds: Int) -> [SchedulerRules.Attempt] {
+            rules.refill("", slotCount: 2, now: .seconds(seconds)) { _ in true }.start
+        }
+        #expect(refill(at: 0) == [])
+        rules.dropped(ids[2])
+        _ = rules.ended(first[0], failure: "down", now: .zero)
+        let second = refill(at: 0)
+        #expect(second.map(\.id) == [ids[3]])
+        for attempt in [first[1]] + second { _ = rules.ended(attempt, failure: nil, now: .seconds(1)) }
+        #expect(Set(refill(at: 1).map(\.id)) == [ids[0], ids[4]])
+    }
+
     @Test("An attempt that ignores its cancellation loses its slot, and its late end does not count")
     mutating func stuck() {
         let (stuck, healthy) = (request(1), request(2))

@@ -1,3 +1,4 @@
+internal import DequeModule
 internal import Logging
 internal import Raft
 
@@ -29,6 +30,28 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
     typealias Node = RaftNode<HostedApplication<Machine>>
     private typealias Entry = HostedCommand<Machine.Command>
 
+    /// An attempt that has its slot.
+    private struct Start {
+        let attempt: SchedulerRules.Attempt
+        let effect: Machine.Effect
+        let queue: String
+        let term: Term
+        let performer: EffectPerformer<Machine.Effect>
+    }
+
+    /// An effect that has no attempt left.
+    private struct Surrender {
+        let attempt: SchedulerRules.Attempt
+        let effect: Machine.Effect?
+        let failure: SchedulerRules.Failure
+    }
+
+    /// What a thread has to do for a step, once it has left the lock.
+    private struct Work {
+        var startCount = 0
+        var surrenders: [Surrender] = []
+    }
+
     private struct State {
         /// The term that the node leads.
         var term: Term?
@@ -46,7 +69,31 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         var timerQuarantine = TimerQuarantine()
         var warnedAt: Instant?
         var checksTimeAt = Instant.zero
+        /// The application's version at the last poll that has found effects.
+        var versionInUse: UInt32 = 0
+        /// Each thread takes as many as it has added, but from the front. So attempts begin in order, and the state machine's
+        /// thread never works for the others.
+        var starts = Deque<Start>()
+        /// The calls of the performer that have not returned.
+        var startingCount = 0
+
+        mutating func add(_ step: SchedulerRules.Step, in term: Term) -> Work {
+            var work = Work()
+            for (attempt, queue) in zip(step.start, step.queues) {
+                guard let performer, let effect = rules?.effect(attempt.id, as: Machine.Effect.self) else { continue }
+                starts.append(Start(attempt: attempt, effect: effect, queue: queue, term: term, performer: performer))
+                work.startCount += 1
+            }
+            work.surrenders = step.giveUp.map { attempt, failure in
+                let effect = rules?.effect(attempt.id, as: Machine.Effect.self)
+                return Surrender(attempt: attempt, effect: effect, failure: failure)
+            }
+            return work
+        }
     }
+
+    /// Limits the recursion under a performer that ends its attempts before it returns.
+    private static var maximumStartingCount: Int { 32 }
 
     /// Both are nil unless the application has actors.
     let receiver: MessageReceiver<Machine>?
@@ -87,7 +134,12 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         node.traps?.observeQuarantines { [weak self] in self?.pollSoon() }
         node.onLeadershipChange { [self] change in
             let term: Term? = if case .gained(let term) = change { term } else { nil }
-            state.withLock { ($0.term, $0.rules, $0.counts) = (term, nil, (0, 0, 0)) }
+            state.withLock { state in
+                state.term = term
+                state.rules = nil
+                state.counts = (0, 0, 0)
+                state.starts = []
+            }
             sender?.endLeading()
             if let term { catchUp(term) }
         }
@@ -229,7 +281,7 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         let (reading, now) = (clock.read(after: (context.now, term)), loop.now)
         let isWithheld = context.effects.count > 0 && withholdsEffects
         let versionInUse = context.effects.count > 0 ? node?.withStatus(\.applicationVersion) ?? 0 : 0
-        let (step, performer) = state.withLock { state in
+        let (step, performer, work) = state.withLock { state in
             if state.rules != nil {
                 state.counts = (context.timers.count, context.timers.heldCount, context.effects.count)
             }
@@ -240,7 +292,8 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
                 timerQuarantine: timerQuarantine, mayGiveUp: { requiredVersion(of: $0) <= versionInUse },
                 limits: { limits[$1] ?? EffectLimits() })
             state.failureCount += step?.stuck.count ?? 0
-            return (step, performer)
+            state.versionInUse = versionInUse
+            return (step, performer, step.map { state.add($0, in: term) } ?? Work())
         }
         guard let step else { return }
         if let wake = step.wake { loop.after(wake, Block { [self] in woke(for: now + wake) }) }
@@ -252,16 +305,7 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
             }
             propose(content, reporting: report, in: term)
         }
-        for (attempt, queue) in zip(step.start, step.queues) {
-            guard let effect = context.effects[attempt.id] else { continue }
-            let which = EffectAttempt(
-                number: attempt.number, term: term, queue: queue, cause: traces?.span(of: attempt.id.index))
-            if let performer { start(attempt, of: effect, as: which, by: performer) }
-        }
-        for (attempt, failure) in step.giveUp {
-            if let effect = context.effects[attempt.id], suspendIfRefused(effect, attempt.id, in: term) { continue }
-            giveUp(attempt, after: failure, in: term)
-        }
+        carryOut(work, in: term)
         if let id = step.stuck.first, isTimeToWarn(now) {
             logger.warning(
                 "effect \(id) has timed out, and ignores its cancellation; it has lost its slot. Make the closure of performEffects end when its task is cancelled"
@@ -276,6 +320,41 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         } else if performer == nil, context.effects.count > 0 {
             awaitPerformer()
         }
+    }
+
+    private func carryOut(_ work: Work, in term: Term) {
+        for _ in 0..<work.startCount {
+            let next = state.withLock { state in
+                if !state.starts.isEmpty { state.startingCount += 1 }
+                return state.starts.popFirst()
+            }
+            guard let next else { break }
+            let cause = traces?.span(of: next.attempt.id.index)
+            let which = EffectAttempt(number: next.attempt.number, term: next.term, queue: next.queue, cause: cause)
+            start(next.attempt, of: next.effect, as: which, by: next.performer)
+            state.withLock { $0.startingCount -= 1 }
+        }
+        for surrender in work.surrenders {
+            if let effect = surrender.effect, suspendIfRefused(effect, surrender.attempt.id, in: term) { continue }
+            giveUp(surrender.attempt, after: surrender.failure, in: term)
+        }
+    }
+
+    /// Gives a slot that has become free to the next effect. The next poll may be a whole run of commands away.
+    private func refill(_ queue: String, in term: Term) {
+        guard let node, !node.gate.isOutvoted, node.withStatus({ $0.leads(in: term) }) else { return }
+        let now = loop.now
+        let work = state.withLock { state in
+            guard state.term == term, state.startingCount < Self.maximumStartingCount,
+                let slotCount = state.performer?.maximumConcurrent
+            else { return Work() }
+            let versionInUse = state.versionInUse
+            let step = state.rules?.refill(queue, slotCount: slotCount, now: now) {
+                requiredVersion(of: $0) <= versionInUse
+            }
+            return step.map { state.add($0, in: term) } ?? Work()
+        }
+        carryOut(work, in: term)
     }
 
     /// Lets the suspended effects try again if the quarantines have changed, and returns those of timers.
@@ -338,6 +417,7 @@ final class LeaderScheduler<Machine: ReplicatedApplication>: Sendable {
         performer.perform(effect, attempt.id, which) { [self] error in
             if let mark { traps?.end(mark) }
             ended(attempt, in: which.term, error)
+            refill(which.queue, in: which.term)
         }
     }
 

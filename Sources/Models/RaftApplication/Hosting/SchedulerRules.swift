@@ -1,6 +1,9 @@
 internal import Raft
 
 /// Decides, for one term of a leader, when it proposes an entry for timers and which effects it runs. Pure.
+///
+/// A step needs the state, which can be read only between two runs of commands. So each step also copies the values of the
+/// effects that come next, and a slot that becomes free meanwhile is refilled from those.
 struct SchedulerRules {
     /// What to do now.
     struct Step {
@@ -21,6 +24,11 @@ struct SchedulerRules {
     struct Attempt: Equatable {
         let id: EffectID
         let number: Int
+    }
+    /// An effect of any type, which may itself be an optional.
+    private struct Value {
+        let effect: any Sendable
+        init(_ effect: some Sendable) { self.effect = effect }
     }
     struct Failure {
         var count: Int
@@ -49,6 +57,8 @@ struct SchedulerRules {
     private var queues: [String: EffectQueue] = [:]
     /// Of the effects in the queues, as far as they say more than the queue's name.
     private var ownLimits: [EffectID: EffectLimits] = [:]
+    /// Of the effects that are prepared, running, or waiting for a retry.
+    private var values: [EffectID: Value] = [:]
     /// No running attempt has begun earlier.
     private var earliestStart: Instant?
     private var stuckCounts: [EffectID: Int] = [:]
@@ -87,7 +97,11 @@ struct SchedulerRules {
         var step = Step(stuck: abandon(before: now - patience, now: now))
         enqueue(context, limits)
         for name in queues.keys.sorted() {
-            fillSlots(of: name, context, slotCount: slotCount, mayGiveUp: mayGiveUp, now: now, &step)
+            fillSlots(of: name, slotCount: slotCount, mayGiveUp: mayGiveUp, now: now, &step) {
+                context.effects[$0].map(Value.init)
+            }
+            guard slotCount > 0 else { continue }
+            for id in queues[name]?.prepare() ?? [] { values[id] = context.effects[id].map(Value.init) }
         }
         var wake = queues.values.compactMap { $0.nextRetry(usualSlotCount: slotCount) }.min()
         // A wake cannot be cancelled, so none is set far ahead.
@@ -106,6 +120,19 @@ struct SchedulerRules {
             step.wake = wake - now
         }
         return step
+    }
+
+    /// Fills the free slots of a queue without the state. The result has only attempts, and effects to give up.
+    mutating func refill(_ queue: String, slotCount: Int, now: Instant, mayGiveUp: (EffectLimits) -> Bool) -> Step {
+        var step = Step()
+        fillSlots(of: queue, slotCount: slotCount, mayGiveUp: mayGiveUp, now: now, &step, pending: nil)
+        return step
+    }
+
+    /// The value of an effect that a step has named.
+    func effect<Effect>(_ id: EffectID, as _: Effect.Type) -> Effect? {
+        guard let value = values[id] else { return nil }
+        return value.effect as? Effect
     }
 
     /// While the time is ahead of the clocks, the next leader continues from the last entry. So a leader records its progress:
@@ -138,12 +165,14 @@ struct SchedulerRules {
         failures[id] = nil
         stuckCounts[id] = nil
         ownLimits[id] = nil
+        values[id] = nil
         suspended[id] = nil
     }
 
     /// Lets one of the ``newEffects(in:)`` wait, or one whose attempt the last step has asked for. That attempt does not count.
     mutating func suspend(_ id: EffectID, because reason: String) {
         suspended[id] = reason
+        values[id] = nil
         guard let attempt = running.removeValue(forKey: id) else { return }
         queues[attempt.limits.queue]?.freeSlot(isRetry: attempt.number > 1)
     }
@@ -186,12 +215,14 @@ struct SchedulerRules {
         resumed = []
     }
 
-    private mutating func fillSlots<Machine>(
-        of name: String, _ context: ApplicationContext<Machine>, slotCount: Int, mayGiveUp: (EffectLimits) -> Bool,
-        now: Instant, _ step: inout Step
+    /// - Parameter pending: the value of an effect in the state; nil if the state is not at hand.
+    private mutating func fillSlots(
+        of name: String, slotCount: Int, mayGiveUp: (EffectLimits) -> Bool, now: Instant, _ step: inout Step,
+        pending: ((EffectID) -> Value?)?
     ) {
-        while let id = queues[name]?.next(now: now, usualSlotCount: slotCount) {
-            guard context.effects[id] != nil else {
+        while let id = queues[name]?.next(now: now, usualSlotCount: slotCount, onlyPrepared: pending == nil) {
+            if let pending { values[id] = pending(id) }
+            guard values[id] != nil else {
                 dropped(id)
                 continue
             }
