@@ -57,8 +57,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The host {{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit"
-          description: "At 80 % its groups refuse new actors and keys. The dashboard shows what grows; see docs/actors/operate-hosts.md."
+          summary: "{{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit"
+          description: "At 80 % a host's groups refuse new actors and keys, and a node may soon lack the room for a snapshot. Add memory, or remove data; for hosts, see docs/actors/operate-hosts.md."
 
       - alert: RaftMemoryShort
         expr: max_over_time(raft_host_memory_is_short[2m]) == 1

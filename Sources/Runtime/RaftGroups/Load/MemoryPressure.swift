@@ -1,15 +1,6 @@
 package import Raft
 internal import Synchronization
 
-/// How near a host of actors is to its memory limit. The raw values are sent in its beats.
-package enum MemoryLevel: UInt32, Sendable {
-    case enough = 1
-    /// It has no room for more actors or keys.
-    case short
-    /// Its existing actors have kept growing, and the system is about to kill it.
-    case exhausted
-}
-
 /// The hosts that lack memory. Every replica stores what its leader accepts, so a leader heeds all hosts of its group.
 /// Safe to use on any thread.
 package final class MemoryPressure: Sendable {

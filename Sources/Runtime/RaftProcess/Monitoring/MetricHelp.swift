@@ -177,9 +177,10 @@ enum MetricHelp {
         // Messages that are on their way count too.
         "raft_stored_messages": "The waiting messages between actors of all replicas in this process.",
         "raft_stored_message_bytes": "The size of those messages.",
-        "raft_host_memory_needed_bytes": "On a host of actors: its memory, with the room for snapshots and starts.",
+        "raft_host_memory_needed_bytes":
+            "On a node with its state in memory, or a host of actors: its memory, with the room for snapshots and starts.",
         // See `docs/actors/operate-hosts.md`.
-        "raft_host_memory_limit_bytes": "On a host of actors: the memory that it may use.",
+        "raft_host_memory_limit_bytes": "On such a node or host: the memory that it may use.",
         "raft_host_memory_is_short": "1 while a host makes its groups refuse new actors and idempotency keys.",
         "raft_start_time_seconds": "When the process started, since 1970.",
     ]

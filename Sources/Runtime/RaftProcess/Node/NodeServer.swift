@@ -162,8 +162,18 @@ package final class NodeServer: Sendable {
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(
             node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
+        let memory = Machine.sessions == .rebuilt && !isWitness ? watchMemory() : nil
         shared.maintain(
-            NodeStore(member: member, own: own, log: log, snapshots: snapshots, backups: isWitness ? nil : backups))
+            NodeStore(
+                member: member, own: own, log: log, snapshots: snapshots, backups: isWitness ? nil : backups,
+                memory: memory))
+    }
+
+    private func watchMemory() -> MemoryMeter {
+        let meter = MemoryMeter(shared.settings.system, advice: .node, logger: logger)
+        meter.start(on: shared)
+        shared.every(.seconds(1), atOnce: true) { meter.measure() }
+        return meter
     }
 
     /// Takes what the status says about the size of the state.

@@ -9,6 +9,8 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     let log: SegmentedLog
     let snapshots: SnapshotDirectory
     let backups: (any BackupOrigin)?
+    /// Nil unless the state is in memory.
+    let memory: MemoryMeter?
     private var node: RaftNode<Machine> { member.node }
 
     /// A healthy member answers a read within a few milliseconds. The check of Kubernetes waits for a few seconds.
@@ -27,7 +29,7 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     var gauges: [String: Double] {
         let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }
         let common = ["unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing)]
-        return own.gauges().merging(common) { own, _ in own }
+        return own.gauges().merging(common) { own, _ in own }.merging(memory?.gauges ?? [:]) { own, _ in own }
     }
 
     func observeHealth(_ done: @escaping @Sendable (HealthObservation) -> Void) {

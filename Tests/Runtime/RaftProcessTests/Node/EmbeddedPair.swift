@@ -84,6 +84,8 @@ struct EmbeddedPair {
     ) async throws -> Member {
         var settings = ProcessSettings(kind, Configuration(id: id, cluster: "test"))
         settings.node.zone = zone
+        settings.system.residentBytes = { 100 << 20 }
+        settings.system.memoryLimit = { 1 << 30 }
         settings.node.electionTimeout = .seconds(2)...(.seconds(4))
         settings.directory = directory.file("data-\(id)")
         settings.listen = "127.0.0.1:0"

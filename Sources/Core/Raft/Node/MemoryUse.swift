@@ -1,4 +1,4 @@
-/// One measurement of the memory of a host of actors, and what follows from it. Pure.
+/// One measurement of the memory of a node or of a host of actors, and what follows from it. Pure.
 package struct MemoryUse: Sendable {
     /// The anonymous memory of the process, with that of the program's own code.
     package var residentBytes: Int
@@ -7,7 +7,7 @@ package struct MemoryUse: Sendable {
     package var replicaCount: Int
     /// Above this the process is killed.
     package var systemLimit: Int
-    /// See ``HostConfiguration/memoryLimitBytes``.
+    /// A host's `memoryLimitBytes`.
     package var chosenLimit: Int?
 
     /// How many groups may be copied at once, by snapshots that are built or read.
@@ -23,7 +23,7 @@ package struct MemoryUse: Sendable {
 
     package var limit: Int { min(systemLimit, chosenLimit ?? .max) }
 
-    /// What the host uses, with the room for its snapshots and for its next start.
+    /// What the process uses, with the room for its snapshots and for its next start.
     ///
     /// The room for snapshots is 12.5 % more with 32 replicas, two thirds more with 6, and 100 % more with four or
     /// fewer.
