@@ -15,7 +15,8 @@ struct SnapshotFront: Sendable {
         var bytes = [Self.version]
         bytes.put(counted: seals)
         bytes.put(counted: shapes)
-        return bytes + sessions.encoded
+        sessions.encode(into: &bytes)
+        return bytes
     }
 }
 
@@ -28,6 +29,6 @@ extension SnapshotFront {
         var rest = ByteReader(bytes.dropFirst(), of: "front of a snapshot")
         let seals = Array(try rest.takeCounted())
         let shapes = Array(try rest.takeCounted())
-        self.init(sessions: try SessionTable(decoding: Array(rest.rest)), seals: seals, shapes: shapes)
+        self.init(sessions: try SessionTable(decoding: bytes, from: rest.rest.startIndex), seals: seals, shapes: shapes)
     }
 }

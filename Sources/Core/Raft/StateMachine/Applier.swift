@@ -82,6 +82,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     /// How long it may apply commands before it reads its mailbox again.
     private var maximumApplyTime = Duration.milliseconds(50)
     private var pace = ApplyPace()
+    private var outputPace = OutputPace()
+    /// Nil while no caller waits for the rest of its run.
+    private var delayedAnswers: DelayedAnswers<Machine.Output>?
     /// Why the next entry or snapshot waits for room, and whether it is too early to try the entry again.
     private var shortage: RaftError?
     private var isPaused = false
@@ -280,6 +283,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             traps?.open(start)
             let applied = try opened(start)
             isOpen = true
+            outputPace = OutputPace(for: machine)
             lastApplied = applied?.index ?? 0
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
@@ -408,9 +412,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let front = try contents.takeFront()
         try seals.checkShapes(in: front, settings)
         let table = front.sessions
+        // The rows are a copy of every reply.
+        let records = Machine.sessions == .kept ? table.records : []
         try CodingMode(storedAt: contents.clusterVersion).run {
             try traps.runOnState(.restoringState) {
-                try machine.restore(&contents, through: last, sessions: table.records)
+                try machine.restore(&contents, through: last, sessions: records)
             }
         }
         localProperties.restore(&machine)
@@ -421,6 +427,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     // MARK: Applying
 
     private func applyAll() {
+        defer { answerDelayed() }
         while failure == nil, failureOfWrongState == nil, !isLoading, !isInstalling, !isClosed, !isPaused,
             let run = runs.first
         {
@@ -435,24 +442,29 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 return
             }
             runs.removeFirst()
+            if outputPace.slicesRuns, run.through.distance(above: run.first) >= OutputPace.sliceLength {
+                runs.prepend(contentsOf: run.slices(ofAtMost: OutputPace.sliceLength))
+                continue
+            }
             let end = runEnd(in: entries, notBeyond: runEnd(from: run.first))
             if run.through > end {
                 let (now, later) = run.cut(through: end)
                 runs.prepend(later)
                 apply(now.entries ?? [], calls: now.calls)
             } else {
-                apply(entries, calls: run.calls)
+                apply(entries, calls: run.calls, isContinued: run.isContinued)
             }
         }
     }
 
-    /// The last entry of a run that begins at `first`. Limited by the apply pace, and by the next entry after which
+    /// The last entry of a run that begins at `first`. Limited by the two paces, and by the next entry after which
     /// members compare their states.
     private func runEnd(from first: LogIndex) -> LogIndex {
         if settings.environment.applyObserver != nil { return first }
         let spacing = StateDigest.spacing
         let next = (first.previous.rawValue / spacing + 1).multipliedReportingOverflow(by: spacing)
-        let end = min(first.advanced(by: pace.limit - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
+        let count = min(pace.limit, outputPace.limit)
+        let end = min(first.advanced(by: count - 1), next.overflow ? LogIndex(.max) : LogIndex(next.partialValue))
         return trapped.nextIndex.map { min(end, max($0.previous, first)) } ?? end
     }
 
@@ -491,7 +503,11 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
     }
 
-    private func apply(_ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)], mayWait: Bool = true) {
+    /// - Parameter isContinued: whether the callers may wait for the next slice of their run.
+    private func apply(
+        _ given: [EntryBatch], calls all: [(index: LogIndex, call: PendingCall)], mayWait: Bool = true,
+        isContinued: Bool = false
+    ) {
         var entries = given
         var calls = all
         if !settings.skippedEntries.isEmpty || trapped.hasPassed { filter(&entries, &calls) }
@@ -536,6 +552,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             do { try postpone(run, reason) } catch { fail(error) }
             return
         } catch {
+            answerDelayed()
             for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
             let text = reason(error, first.firstIndex, through.index)
             if gate.isOutvoted, settings.sealsAnswers, builder != nil {
@@ -554,6 +571,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             // The report of the applied entries wakes the node.
             if let price = pace.takeNewPrice() { node.post(.local(.stateRoom(.price(price))), wakes: false) }
         }
+        outputPace.note(count: run?.applying.count ?? 0, bytes: run?.replyBytes ?? 0)
         if !traced.isEmpty { noteTraced(first.firstIndex...through.index, since: began) }
         traps?.noteApplied(through: through.index)
         lastApplied = through.index
@@ -565,14 +583,37 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         if through.index.rawValue % StateDigest.spacing == 0 { digester.digest(in: self) }
         if settings.environment.applyObserver != nil { showToObserver(entries) }
-        guard !calls.isEmpty || run != nil else { return }
+        if delayedAnswers != nil || isContinued && !calls.isEmpty {
+            let delayed = delayedAnswers ?? DelayedAnswers()
+            delayedAnswers = delayed
+            delayed.append(.init(calls: calls, entries: entries, run: run, outputs: outputs))
+            if !isContinued || delayed.isFull(maximumCount: pace.limit) { answerDelayed() }
+        } else if !calls.isEmpty || run != nil {
+            answer(calls, entries, run, outputs: outputs)
+            calls.last?.call.endRun()
+        }
+    }
+
+    private func answerDelayed() {
+        guard let slices = delayedAnswers.take()?.slices else { return }
+        for slice in slices { answer(slice.calls, slice.entries, slice.run, outputs: slice.outputs) }
+        slices.last { !$0.calls.isEmpty }?.calls.last?.call.endRun()
+    }
+
+    private func answer(
+        _ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch], _ run: SessionRun?,
+        outputs: [Machine.Output]
+    ) {
         guard !gate.isOutvoted else {
             for (_, call) in calls { call.fail(.differsAfterApplying) }
             return
         }
         WakeupBatch.begin()
-        if let run { sessions.resume(calls, entries, run, outputs: outputs) } else { resume(calls, entries) }
-        calls.last?.call.endRun()
+        if let run {
+            sessions.resume(calls, entries, run, outputs: outputs)
+        } else {
+            resume(calls, entries, outputs: outputs)
+        }
         if sessions.hasLargeReplies { sessions.limitReplies(in: self) }
     }
 
@@ -787,7 +828,9 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
 
     /// Passes each output to the caller who proposed the command. Outputs are in the order of the commands; entries
     /// that are not commands have none.
-    private func resume(_ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch]) {
+    private func resume(
+        _ calls: [(index: LogIndex, call: PendingCall)], _ entries: [EntryBatch], outputs: [Machine.Output]
+    ) {
         var next = 0
         var position = 0
         for batch in entries {

@@ -102,31 +102,43 @@ final class AppliedSessions<Machine: StateMachine> {
     ) throws -> SessionRun {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         table.keepsChanges = Machine.sessions == .kept
+        // After an error the table is replaced or never used again, so the run may stay open.
+        table.beginRun()
         var run = try SessionRun(entries, &table, isSupported: hasSessions)
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
+        let firstLimited = firstLimitedOutput(of: run, in: batch)
         outputs.reserveCapacity(run.applying.count)
         if hasCallers || hooks != nil { run.replies = Array(repeating: nil, count: batch.maximumCount) }
         // A state machine may ask for the changes several times, or never. The replies are stored exactly once.
         var changes: [SessionRecord]?
         try machine.apply(batch, into: &outputs) { outputs in
             if changes == nil {
-                record(outputs, of: &run)
+                record(outputs, of: &run, limitedFrom: firstLimited)
                 changes = table.takeChanges()
             }
             return changes ?? []
         }
         if changes == nil {
-            record(outputs, of: &run)
+            record(outputs, of: &run, limitedFrom: firstLimited)
             _ = table.takeChanges()
         }
         observe(run)
         return run
     }
 
+    /// The position of the first output that is subject to the table's limit on all replies. That limit begins after the
+    /// entry that has raised the version, wherever the runs end.
+    private func firstLimitedOutput(of run: SessionRun, in batch: CommandBatch<Machine.Command>) -> Int {
+        if batch.clusterVersion >= .limitedReplies { return 0 }
+        guard let raise = batch.versionChanges.first(where: { $0.cluster >= .limitedReplies }) else { return .max }
+        return run.firstOutput(after: raise.index) ?? .max
+    }
+
     /// Stores the replies in the table, and in the run if that has room for them.
-    private func record(_ outputs: [Machine.Output], of run: inout SessionRun) {
+    private func record(_ outputs: [Machine.Output], of run: inout SessionRun, limitedFrom firstLimited: Int) {
+        defer { table.endRun() }
         guard hasSessions else { return }
         let append = codec?.append ?? { _, _ in }
         defer { failedCommand.mark(.zero) }
@@ -145,23 +157,29 @@ final class AppliedSessions<Machine: StateMachine> {
             failedCommand.mark(step.id)
             encoded.removeAll(keepingCapacity: true)
             append(outputs[place], &encoded)
+            run.replyBytes += encoded.count
             if let hash {
                 let value = encoded.withUnsafeBytes(hash) &+ (hashOfPairs?(outputs[place]) ?? 0)
                 hashes.append(SealPart(value, in: step.id.index))
             }
-            if !buffer.accepts(byteCount: encoded.count, of: request.session) { store(&buffer, &run.replies) }
+            if !buffer.accepts(byteCount: encoded.count, of: request.session) {
+                store(&buffer, &run.replies, limitedFrom: firstLimited)
+            }
             buffer.append(encoded, to: request, output: place)
         }
-        store(&buffer, &run.replies)
+        store(&buffer, &run.replies, limitedFrom: firstLimited)
         self.buffer = buffer
         replyHashes = hashes
         if encoded.capacity <= ReplyBuffer.maximumBytes { self.encoded = encoded }
     }
 
-    private func store(_ buffer: inout ReplyBuffer, _ replies: inout [ArraySlice<UInt8>?]) {
+    private func store(
+        _ buffer: inout ReplyBuffer, _ replies: inout [ArraySlice<UInt8>?], limitedFrom firstLimited: Int
+    ) {
         buffer.drain { reply, bytes in
             if reply.output < replies.count { replies[reply.output] = bytes }
-            let dropped = table.record(bytes, of: reply.request.sequence, in: reply.request.session)
+            let dropped = table.record(
+                bytes, of: reply.request.sequence, in: reply.request.session, limitsSum: reply.output >= firstLimited)
             if dropped > 0 { hooks?.reached(.sessionReplyDropped) }
         }
     }

@@ -34,6 +34,8 @@ struct SessionRun: Sendable {
     /// The encoded outputs by position, once the run is applied; nil for commands without a session. Empty if nobody
     /// needs them.
     var replies: [ArraySlice<UInt8>?] = []
+    /// The size of the encoded outputs, once the run is applied.
+    var replyBytes = 0
     private var outputCount = 0
 
     /// - Parameter isSupported: Whether the state machine supports sessions. If not, every entry is refused.
@@ -64,6 +66,14 @@ struct SessionRun: Sendable {
                 }
             }
         }
+    }
+
+    /// The position of the first output of a session command after this entry; nil if there is none.
+    func firstOutput(after index: LogIndex) -> Int? {
+        for step in steps where step.id.index > index {
+            if case .applied(let output) = step.outcome { return output }
+        }
+        return nil
     }
 
     private mutating func add(_ step: Step) {

@@ -100,26 +100,39 @@ extension SessionTable {
     /// The bytes at the beginning of a snapshot: u8 version 1 · u32 number of rows · for each row: u8 length of its
     /// key, key, u32 length of its value, value. Equal tables have equal bytes. An empty table has none.
     var encoded: [UInt8] {
-        if isEmpty { return [] }
-        var bytes: [UInt8] = [Self.version]
-        let rows = records
-        bytes.put(UInt32(rows.count))
-        for row in rows {
-            bytes.append(UInt8(row.key.count))
-            bytes += row.key
-            bytes.put(UInt32(row.value?.count ?? 0))
-            bytes += row.value ?? []
-        }
+        var bytes: [UInt8] = []
+        encode(into: &bytes)
         return bytes
     }
 
+    /// Appends ``encoded``. The replies may be a large part of the memory, so they are copied only once.
+    func encode(into bytes: inout [UInt8]) {
+        if isEmpty { return }
+        let rowCount = sessions.values.reduce(count) { $0 + $1.records.count }
+        let nameBytes = owners.values.reduce(0) { $0 + $1.utf8.count }
+        // The rest of a row takes at most 41 bytes.
+        bytes.reserveCapacity(bytes.count + 5 + 41 * rowCount + nameBytes + replyBytes)
+        bytes.append(Self.version)
+        bytes.put(UInt32(rowCount))
+        func putRow(_ id: SessionID, _ sequence: UInt64?, _ value: [UInt8]) {
+            let key = SessionRecord.Key(session: id, sequence: sequence).bytes
+            bytes.append(UInt8(key.count))
+            bytes += key
+            bytes.put(counted: value)
+        }
+        for (id, session) in sessions.sorted(by: { $0.key < $1.key }) {
+            putRow(id, nil, session.encoded)
+            for record in session.records { putRow(id, record.sequence, record.encoded) }
+        }
+    }
+
     /// - Throws: ``RaftError/Code/corrupt`` if the bytes are not exactly one table.
-    init(decoding bytes: [UInt8]) throws(RaftError) {
-        if bytes.isEmpty {
+    init(decoding bytes: [UInt8], from start: Int = 0) throws(RaftError) {
+        if bytes.count == start {
             self.init()
             return
         }
-        var rest = ByteReader(bytes[...], of: "table of sessions")
+        var rest = ByteReader(bytes[start...], of: "table of sessions")
         let version = try rest.take(UInt8.self)
         guard version == Self.version else {
             throw RaftError(

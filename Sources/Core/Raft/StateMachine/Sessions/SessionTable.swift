@@ -5,19 +5,26 @@
 /// in two steps: first `decide` for each command, in order; then, once the state machine has applied the run, `record`
 /// for each reply, in the same order.
 ///
-/// It makes no difference how the log is divided into runs. A decision never depends on the bytes of a reply. A reply
-/// can only displace those with the lowest numbers of its own session, and an acknowledgement in between would have
-/// removed these first, too.
+/// It makes no difference how the log is divided into runs. A decision never depends on the bytes of a reply. Which replies
+/// a new one displaces depends on those that earlier entries have freed. So the first step only notes what its entries free,
+/// and the second frees it in log order: see ``beginRun()``.
 ///
 /// Invariant: a number is applied at most once. It is remembered until the client acknowledges the reply, and refused
 /// afterwards.
 struct SessionTable: Sendable, Equatable {
+    // Members must drop the same replies, so these two can change only with the cluster version.
+
+    /// What a session keeps beyond this is *borrowed*. Only a session that borrows can lose a reply to another.
+    static let ownBytes = 64 << 10
+    /// The sessions together may borrow as much as one may, and at least this.
+    static let leastSharedBytes = 64 << 20
+
     enum Reply: Sendable, Equatable {
         /// The state machine has not replied yet. This never occurs between two runs.
         case pending
         /// It may share its memory with its neighbours; see ``ReplyBuffer``.
         case kept(ArraySlice<UInt8>)
-        /// The command was applied, but its reply was too large to keep.
+        /// The command was applied, but there was no room to keep its reply.
         case dropped
     }
 
@@ -34,10 +41,17 @@ struct SessionTable: Sendable, Equatable {
         var lowest: UInt64 = 1
         var maximumReplies: Int
         var maximumReplyBytes: Int
-        /// The remembered commands, ordered by number.
+        /// The remembered commands, ordered by number. Within a run, some may be below `lowest`.
         var records: [Record] = []
         var replyBytes = 0
         var owner: String?
+
+        var borrowedBytes: Int { max(0, replyBytes - SessionTable.ownBytes) }
+
+        /// Whether such a reply would neither be borrowed nor displace another.
+        fileprivate func hasOwnRoom(forBytes count: Int) -> Bool {
+            replyBytes + count <= min(maximumReplyBytes, SessionTable.ownBytes)
+        }
 
         /// Returns the position of this number, or the position at which to insert it.
         func position(of sequence: UInt64) -> Int {
@@ -54,19 +68,26 @@ struct SessionTable: Sendable, Equatable {
             return low
         }
 
-        /// Forgets the replies below `lowest`. Returns their number and their size.
-        fileprivate mutating func acknowledge(below lowest: UInt64) -> (count: Int, bytes: Int) {
-            guard lowest > self.lowest else { return (0, 0) }
-            self.lowest = lowest
+        fileprivate mutating func forgetReplies(below lowest: UInt64) {
             let count = position(of: lowest)
-            guard count > 0 else { return (0, 0) }
-            var bytes = 0
+            guard count > 0 else { return }
             for at in 0..<count {
-                if case .kept(let reply) = records[at].reply { bytes += reply.count }
+                if case .kept(let reply) = records[at].reply { replyBytes -= reply.count }
             }
-            records.removeFirst(count)
-            replyBytes -= bytes
-            return (count, bytes)
+            // A long run of one session must not leave it with room for thousands of records.
+            if records.capacity > 512, records.count - count < records.capacity / 4 {
+                records = Array(records[count...])
+            } else {
+                records.removeFirst(count)
+            }
+        }
+
+        /// Returns false if the record has no bytes to free.
+        fileprivate mutating func dropReply(at position: Int) -> Bool {
+            guard case .kept(let bytes) = records[position].reply, !bytes.isEmpty else { return false }
+            records[position].reply = .dropped
+            replyBytes -= bytes.count
+            return true
         }
 
         fileprivate mutating func decide(_ sequence: UInt64, at id: LogID) -> Decision {
@@ -76,17 +97,15 @@ struct SessionTable: Sendable, Equatable {
                 let record = records[position]
                 return .repeated(record.id, record.reply)
             }
-            guard records.count < maximumReplies else { return .refuse(.full(maximumReplies)) }
+            if records.count >= maximumReplies, records.count - self.position(of: lowest) >= maximumReplies {
+                return .refuse(.full(maximumReplies))
+            }
             records.insert(Record(sequence: sequence, id: id, reply: .pending), at: position)
             return .apply
         }
 
         /// Returns the numbers whose replies were dropped to make room; nil if this reply is not awaited.
-        ///
-        /// - Parameter total: the size of the replies of all sessions, which changes with this one's.
-        fileprivate mutating func keep(_ reply: ArraySlice<UInt8>, of sequence: UInt64, total: inout Int) -> [UInt64]? {
-            total -= replyBytes
-            defer { total += replyBytes }
+        fileprivate mutating func keep(_ reply: ArraySlice<UInt8>, of sequence: UInt64) -> [UInt64]? {
             let position = position(of: sequence)
             guard position < records.count, records[position].sequence == sequence,
                 case .pending = records[position].reply
@@ -96,11 +115,7 @@ struct SessionTable: Sendable, Equatable {
             var dropped: [UInt64] = []
             var at = 0
             while replyBytes > maximumReplyBytes, at < records.count {
-                if case .kept(let bytes) = records[at].reply, !bytes.isEmpty {
-                    records[at].reply = .dropped
-                    replyBytes -= bytes.count
-                    dropped.append(records[at].sequence)
-                }
+                if dropReply(at: at) { dropped.append(records[at].sequence) }
                 at += 1
             }
             return dropped
@@ -115,12 +130,35 @@ struct SessionTable: Sendable, Equatable {
         case refuse(SessionRefusal)
     }
 
+    /// Replies that an entry has freed.
+    private struct Release {
+        let session: SessionID
+        /// The replies below this number; nil for all, because the session has ended.
+        let lowest: UInt64?
+        /// How many commands of the run are applied before it.
+        let commandCount: Int
+    }
+
+    /// What lies between the two steps of a run.
+    private struct OpenRun {
+        var isOpen = false
+        var decidedCount = 0
+        var recordedCount = 0
+        /// In log order. The first `releasedCount` are done.
+        var releases: [Release] = []
+        var releasedCount = 0
+        /// The sessions that have ended, until their release.
+        var ended: [SessionID: Session] = [:]
+    }
+
     /// Never iterated where the order matters.
     private(set) var sessions: [SessionID: Session] = [:]
     /// The owner of each session; empty for one that was registered without.
     private(set) var owners: [SessionID: String] = [:]
     private(set) var replyCount = 0
     private(set) var replyBytes = 0
+    private(set) var borrowedBytes = 0
+    private var run = OpenRun()
     /// Whether to collect changes, for a state machine that stores the table in its own files.
     var keepsChanges = false
     private var changed: [SessionRecord.Key] = []
@@ -164,6 +202,76 @@ struct SessionTable: Sendable, Equatable {
     private mutating func place(of id: SessionID) -> Place? {
         if lastFound?.id != id { lastFound = sessions.index(forKey: id).map { (id, $0) } }
         return lastFound?.place
+    }
+
+    /// Changes the replies of a session, which may have ended in the open run, and keeps the sums right.
+    private mutating func changeReplies(of id: SessionID, _ change: (inout Session) -> Void) {
+        var added = (count: 0, bytes: 0, borrowed: 0)
+        func measure(_ session: inout Session) {
+            let before = (count: session.records.count, bytes: session.replyBytes, borrowed: session.borrowedBytes)
+            change(&session)
+            added.count = session.records.count - before.count
+            added.bytes = session.replyBytes - before.bytes
+            added.borrowed = session.borrowedBytes - before.borrowed
+        }
+        if let place = place(of: id) {
+            measure(&sessions.values[place])
+        } else if let place = run.ended.index(forKey: id) {
+            measure(&run.ended.values[place])
+        }
+        replyCount += added.count
+        replyBytes += added.bytes
+        borrowedBytes += added.borrowed
+    }
+
+    // MARK: Runs
+
+    /// Until ``endRun()``, replies are freed only when `record` reaches the entry that frees them. Call `record` once for
+    /// each command that `decide` has accepted. Outside a run, replies are freed at once.
+    mutating func beginRun() {
+        run.isOpen = true
+        run.decidedCount = 0
+        run.recordedCount = 0
+    }
+
+    mutating func endRun() {
+        run.isOpen = false
+        guard !run.releases.isEmpty else { return }
+        releaseReplies(beforeCommand: .max)
+        run.releases.removeAll(keepingCapacity: run.releases.capacity <= 256)
+        run.releasedCount = 0
+    }
+
+    private mutating func free(repliesOf id: SessionID, below lowest: UInt64?) {
+        run.releases.append(Release(session: id, lowest: lowest, commandCount: run.decidedCount))
+        if !run.isOpen { endRun() }
+    }
+
+    /// - Parameter position: of a command among those that the run applies.
+    private mutating func releaseReplies(beforeCommand position: Int) {
+        let start = run.releasedCount
+        while run.releasedCount < run.releases.count, run.releases[run.releasedCount].commandCount <= position {
+            run.releasedCount += 1
+        }
+        // The last release of a session includes its earlier ones, so its records move only once.
+        for at in (start..<run.releasedCount).reversed() {
+            let release = run.releases[at]
+            if let lowest = release.lowest {
+                if keepsChanges { noteReplies(of: release.session, below: lowest) }
+                changeReplies(of: release.session) { $0.forgetReplies(below: lowest) }
+            } else if let session = run.ended.removeValue(forKey: release.session) {
+                replyCount -= session.records.count
+                replyBytes -= session.replyBytes
+                borrowedBytes -= session.borrowedBytes
+            }
+        }
+    }
+
+    private mutating func noteReplies(of id: SessionID, below lowest: UInt64) {
+        guard let place = place(of: id) else { return }
+        for record in sessions.values[place].records.prefix(while: { $0.sequence < lowest }) {
+            note(id, record.sequence)
+        }
     }
 
     // MARK: Sessions
@@ -227,6 +335,7 @@ struct SessionTable: Sendable, Equatable {
         owners[id] = session.owner ?? ""
         replyCount += session.records.count
         replyBytes += session.replyBytes
+        borrowedBytes += session.borrowedBytes
     }
 
     /// Keeps a session alive. Returns false if there is no such session.
@@ -248,23 +357,18 @@ struct SessionTable: Sendable, Equatable {
         lastFound = nil
         guard let session = sessions.removeValue(forKey: id) else { return }
         owners[id] = nil
-        replyCount -= session.records.count
-        replyBytes -= session.replyBytes
         note(id)
         for record in session.records { note(id, record.sequence) }
+        run.ended[id] = session
+        free(repliesOf: id, below: nil)
     }
 
     private mutating func touch(_ id: SessionID, _ place: Place, _ lowest: UInt64, at index: LogIndex) {
         sessions.values[place].lastActive = index
         note(id)
-        if keepsChanges {
-            for record in sessions.values[place].records.prefix(while: { $0.sequence < lowest }) {
-                note(id, record.sequence)
-            }
-        }
-        let forgotten = sessions.values[place].acknowledge(below: lowest)
-        replyBytes -= forgotten.bytes
-        replyCount -= forgotten.count
+        guard lowest > sessions.values[place].lowest else { return }
+        sessions.values[place].lowest = lowest
+        free(repliesOf: id, below: lowest)
     }
 
     // MARK: Commands
@@ -281,18 +385,64 @@ struct SessionTable: Sendable, Equatable {
         let decision = sessions.values[place].decide(request.sequence, at: id)
         guard case .apply = decision else { return decision }
         replyCount += 1
+        run.decidedCount += 1
         note(request.session, request.sequence)
         return .apply
     }
 
     /// Stores the reply to a command that the state machine has applied. Returns how many replies were dropped for it.
-    mutating func record(_ reply: ArraySlice<UInt8>, of sequence: UInt64, in id: SessionID) -> Int {
-        // The session may have ended, or the reply been acknowledged, by a later entry of the same run.
-        guard let place = place(of: id) else { return 0 }
-        guard let dropped = sessions.values[place].keep(reply, of: sequence, total: &replyBytes) else { return 0 }
+    ///
+    /// - Parameter limitsSum: whether the command's entry is at ``ClusterVersion/limitedReplies``.
+    mutating func record(
+        _ reply: ArraySlice<UInt8>, of sequence: UInt64, in id: SessionID, limitsSum: Bool = false
+    ) -> Int {
+        defer { run.recordedCount += 1 }
+        // A release could only add to this room, so it can wait.
+        if let place = place(of: id), sessions.values[place].hasOwnRoom(forBytes: reply.count) {
+            guard sessions.values[place].keep(reply, of: sequence) != nil else { return 0 }
+            replyBytes += reply.count
+            note(id, sequence)
+            return 0
+        }
+
+        releaseReplies(beforeCommand: run.recordedCount)
+        var dropped: [UInt64]?
+        var sharedBytes = Int.max
+        changeReplies(of: id) { session in
+            dropped = session.keep(reply, of: sequence)
+            guard limitsSum, session.borrowedBytes > 0 else { return }
+            sharedBytes = max(session.maximumReplyBytes - Self.ownBytes, Self.leastSharedBytes)
+        }
+        guard let dropped else { return 0 }
         note(id, sequence)
         for sequence in dropped { note(id, sequence) }
-        return dropped.count
+        guard borrowedBytes > sharedBytes else { return dropped.count }
+        // The margin spares the next replies another search.
+        return dropped.count + dropBorrowedReplies(downTo: sharedBytes - sharedBytes / 16)
+    }
+
+    /// Drops the oldest replies of the sessions that borrow. Returns their number.
+    private mutating func dropBorrowedReplies(downTo limit: Int) -> Int {
+        var candidates: [(entry: LogIndex, session: SessionID, position: Int)] = []
+        for (id, session) in [sessions, run.ended].joined() where session.borrowedBytes > 0 {
+            for (position, record) in session.records.enumerated() {
+                if case .kept = record.reply { candidates.append((record.id.index, id, position)) }
+            }
+        }
+        candidates.sort { $0.entry < $1.entry }
+
+        var droppedCount = 0
+        for (_, id, position) in candidates where borrowedBytes > limit {
+            var dropped: UInt64?
+            changeReplies(of: id) { session in
+                guard session.borrowedBytes > 0, session.dropReply(at: position) else { return }
+                dropped = session.records[position].sequence
+            }
+            guard let dropped else { continue }
+            note(id, dropped)
+            droppedCount += 1
+        }
+        return droppedCount
     }
 
     // MARK: Changes

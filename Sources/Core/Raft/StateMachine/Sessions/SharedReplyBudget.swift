@@ -1,9 +1,9 @@
 /// Decides which sessions a leader ends, because their replies take too much memory together. Pure.
 ///
-/// Each session has room for replies of its own, and borrows what it needs beyond that. The ``SessionTable`` lets any one
-/// session borrow the whole budget, so it drops no reply for its neighbours. It cannot limit the sum: the sizes of replies
-/// are known only after a run, and members divide the log into different runs. So the leader limits it, with entries that
-/// every release applies alike. A session that borrows nothing is never ended here.
+/// Each session has room for replies of its own, and borrows what it needs beyond that. The ``SessionTable`` limits the sum
+/// only from ``ClusterVersion/limitedReplies`` on, and knows neither time nor settings. So the leader also frees what idle
+/// sessions borrow, and enforces a smaller budget, with entries that every release applies alike. A session that borrows
+/// nothing is never ended here.
 struct SharedReplyBudget {
     /// A caller that waits repeats its command far more often than this.
     static let silenceLimit = Duration.seconds(30)

@@ -23,6 +23,30 @@ struct CommittedRun: Sendable {
     var calls: [(index: LogIndex, call: PendingCall)]
     /// The entries whose commands are traced.
     var traced: [TracedEntry] = []
+    /// Whether this is one of the ``slices(ofAtMost:)`` of a run, and not the last.
+    var isContinued = false
+
+    /// Splits a run that has its entries. Repeated cuts would copy the later callers each time.
+    func slices(ofAtMost count: Int) -> [CommittedRun] {
+        var slices: [CommittedRun] = []
+        var laterEntries = (entries ?? [])[...]
+        var laterCalls = calls[...]
+        var start = first
+        while start <= through {
+            let end = min(start.advanced(by: count - 1), through)
+            let batches = laterEntries.prefix { $0.firstIndex <= end }
+            let callers = laterCalls.prefix { $0.index <= end }
+            slices.append(
+                CommittedRun(
+                    first: start, through: end,
+                    entries: batches.compactMap { $0.suffix(from: start)?.prefix(through: end) },
+                    calls: Array(callers), isContinued: end < through))
+            laterEntries = laterEntries.drop { $0.lastIndex <= end }
+            laterCalls = laterCalls.dropFirst(callers.count)
+            start = end.next
+        }
+        return slices
+    }
 
     /// Splits this run in two after `end`.
     func cut(through end: LogIndex) -> (now: CommittedRun, later: CommittedRun) {
