@@ -122,7 +122,10 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         let applier = Applier<Machine>(
             machine: machine, loop: Machine.execution == .inline ? loops.loop : loops.apply, node: mailbox,
             reader: reader, maximumBytes: configuration.maximumApplyBytes,
-            builder: given.snapshots.map { SnapshotBuilder(store: $0, builds: loops.builds, reads: loops.reads) },
+            builder: given.snapshots.map {
+                SnapshotBuilder(
+                    store: $0, builds: loops.builds, reads: loops.reads, hasOwnFiles: Machine.sessions == .kept)
+            },
             settings: configuration, logger: logger)
         self.applier = applier
         gate = applier.gate

@@ -15,6 +15,8 @@ final class SnapshotBuilder: Sendable {
     }
 
     let store: any SnapshotStore
+    /// Nil if nobody reads it, or if the state is in files.
+    let progress: SnapshotProgress?
     private let builds: any Loop
     private let reads: any Loop
     private let state = Locked(State())
@@ -22,7 +24,9 @@ final class SnapshotBuilder: Sendable {
     /// - Parameters:
     ///   - builds: The loop on which snapshots are written. It is busy during a build.
     ///   - reads: The loop on which a snapshot is read for a state machine in memory.
-    init(store: any SnapshotStore, builds: any Loop, reads: any Loop) {
+    ///   - hasOwnFiles: Whether the state machine may wait for a disk while it writes a snapshot.
+    init(store: any SnapshotStore, builds: any Loop, reads: any Loop, hasOwnFiles: Bool = false) {
+        progress = hasOwnFiles ? nil : (store as? any ProgressReportingStore)?.progress
         self.store = store
         self.builds = builds
         self.reads = reads
@@ -113,7 +117,7 @@ final class SnapshotBuilder: Sendable {
         do {
             if !front.isEmpty { try writer.write(front[...]) }
             var failure: (any Error)?
-            try source.view.write { bytes in
+            try encode(source.view) { bytes in
                 do {
                     try check(number)
                     try writer.write(bytes)
@@ -137,12 +141,30 @@ final class SnapshotBuilder: Sendable {
         }
     }
 
+    private func encode(_ view: StateSnapshot, to sink: (ArraySlice<UInt8>) throws -> Void) throws {
+        progress?.beginEncoding()
+        defer { progress?.endEncoding() }
+        try view.write { bytes in
+            progress?.endEncoding()
+            defer { progress?.beginEncoding() }
+            try sink(bytes)
+        }
+    }
+
     private func check(_ number: UInt64) throws {
         if state.withLock({ $0.hasStopped || number <= $0.aborted }) { throw Aborted() }
     }
 
     /// Runs other long work on a copy of the state. It should end early once ``hasStopped``.
-    func betweenBuilds(_ work: @escaping @Sendable () -> Void) { builds.post(Block(work)) }
+    func betweenBuilds(_ work: @escaping @Sendable () -> Void) {
+        builds.post(
+            Block { [progress] in
+                // A build waits for it.
+                progress?.beginEncoding()
+                work()
+                progress?.endEncoding()
+            })
+    }
 
     var hasStopped: Bool { state.withLock { $0.hasStopped } }
 

@@ -316,6 +316,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             node.post(.local(.snapshotFailed(id, .snapshotUntimely)))
             return
         }
+        builder.progress?.beginEncoding()
+        defer { builder.progress?.endEncoding() }
         do {
             builder.build(id, of: try snapshotSource(configuration.configuration, configuration.id), node)
         } catch {

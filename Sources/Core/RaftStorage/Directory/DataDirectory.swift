@@ -31,9 +31,8 @@ public final class DataDirectory: Sendable {
     package let identity: Identity
     /// Whether this call created the directory.
     public let isNew: Bool
-    /// Counts the steps of writing and verifying snapshots, from 1. All groups of a host share it, because their snapshots
-    /// wait for each other.
-    package let snapshotProgress = Locked<UInt64>(1)
+    /// All groups of a host share it, because their snapshots wait for each other.
+    package let snapshotProgress = SnapshotProgress()
     let fileSystem: any StorageFileSystem
     private let lock: DirectoryLock
 

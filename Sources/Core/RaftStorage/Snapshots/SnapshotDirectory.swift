@@ -86,7 +86,7 @@ public final class SnapshotDirectory: SnapshotStore {
     private func makeWriter(_ origin: SnapshotOrigin) throws(RaftError) -> SnapshotFileWriter {
         try SnapshotFileWriter(
             temporary: Self.temporaryName(origin), in: path, fileSystem: fileSystem, lock: try directory.locked(),
-            gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0, progress: directory.snapshotProgress
+            gathers: origin == .own ? SnapshotFileWriter.gatheredBytes : 0, progress: progress.steps
         ) { [manifests, copy] manifest in
             guard let manifest else { return }
             manifests.withLock { manifests in
@@ -252,4 +252,8 @@ extension SnapshotDirectory {
         }
         return found
     }
+}
+
+extension SnapshotDirectory: ProgressReportingStore {
+    package var progress: SnapshotProgress { directory.snapshotProgress }
 }

@@ -30,7 +30,7 @@ extension SharedServices {
         status.certificates = certificateStatus
         status.unavailableReason = routes.main.fence ?? status.unavailableReason
         (status.release, status.backups) = (Release.description, backupStatus)
-        status.snapshotProgress = directory.snapshotProgress.withLock { $0 }
+        status.snapshotProgress = directory.snapshotProgress.measure()
         status.activity = activity.report(server)
         status.activity?.encodedPermissions = access?.encoded() ?? []
         // Heartbeats must not wait for the disk.
