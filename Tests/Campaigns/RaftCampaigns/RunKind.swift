@@ -1,7 +1,7 @@
 /// What `--profile` chooses: a ``SimulationProfile/Name``, `application`, which has the faults of `keyvalue`,
 /// `batches`, which has those of `swarm`, `hosts` for a ``HostSimulation``, `repairs` for a ``RepairSimulation``,
-/// `lasting` for a ``LastingSimulation``, `slips` for a ``SlipSimulation``, `seals` for a ``SealSimulation``, `maintenance` for a
-/// `MaintenanceSimulation`, `routine` and `routine-crashes` for a `RoutineSimulation`, or the focus of a
+/// `lasting` for a ``LastingSimulation``, `slips` for a ``SlipSimulation``, `seals` for a ``SealSimulation``, `overload` for an
+/// ``OverloadSimulation``, `maintenance` for a `MaintenanceSimulation`, `routine` and `routine-crashes` for a `RoutineSimulation`, or the focus of a
 /// `ServiceSimulation`.
 package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package let name: SimulationProfile.Name
@@ -17,6 +17,7 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let repairs = RunKind(.calm, "repairs")
     package static let slips = RunKind(.calm, "slips")
     package static let seals = RunKind(.calm, "seals")
+    package static let overload = RunKind(.calm, "overload")
     package static let divergence = RunKind(.calm, "divergence")
     package static let placement = RunKind(.calm, "placement")
     package static let traps = RunKind(.calm, "traps")
@@ -32,7 +33,7 @@ package struct RunKind: RawRepresentable, CaseIterable, Hashable, Sendable {
     package static let routineCrashes = RunKind(.calm, "routine-crashes")
     private static let campaigns = [
         hosts, repairs, service, placement, traps, messages, links, mistakes, operations, maintenance, routine,
-        routineCrashes, lasting, slips, restores, seals, divergence,
+        routineCrashes, lasting, slips, restores, seals, divergence, overload,
     ]
     package static let allCases =
         SimulationProfile.Name.allCases.map { RunKind($0) }

@@ -62,6 +62,7 @@ struct SeedRun: Hashable, Sendable {
         case .repairs: try RepairSimulation(seed: seed, onLine: onLine).run()
         case .slips: try SlipSimulation(seed: seed, onLine: onLine).run()
         case .seals: try SealSimulation(seed: seed, onLine: onLine).run()
+        case .overload: try OverloadSimulation(seed: seed, onLine: onLine).run()
         case .lasting: try LastingSimulation(seed: seed, onLine: onLine).run()
         case .maintenance: try MaintenanceSimulation(seed: seed, onLine: onLine).run()
         case .routine, .routineCrashes:

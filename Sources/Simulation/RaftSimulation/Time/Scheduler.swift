@@ -177,6 +177,8 @@ package final class SimulatedLoop: Loop, @unchecked Sendable {
     /// Whether the loop is stopped. `owed` counts the pieces of work that are due in the meantime.
     private var isHeld = false
     private var owed = 0
+    /// The time that the running piece of work has spent, in nanoseconds.
+    private var spent: Int64 = 0
 
     /// Creates a loop for a client or another participant without a clock of its own.
     package convenience init(scheduler: Scheduler, lifetime: ProcessLifetime, latency: ClosedRange<Int64>, seed: UInt64)
@@ -197,7 +199,7 @@ package final class SimulatedLoop: Loop, @unchecked Sendable {
         random = RandomSource(seed: seed)
     }
 
-    package var now: Instant { .nanoseconds(clock.nanoseconds) + ahead }
+    package var now: Instant { .nanoseconds(clock.nanoseconds + spent) + ahead }
 
     package func post(_ unit: any Activated) { add(.unit(unit)) }
     package func enqueue(_ job: consuming ExecutorJob) { add(.job(UnownedJob(job))) }
@@ -253,7 +255,13 @@ package final class SimulatedLoop: Loop, @unchecked Sendable {
         case .unit(let unit): unit.activate()
         case .job(let job): job.runSynchronously(on: asUnownedSerialExecutor())
         }
+        guard spent > 0 else { return }
+        hold()
+        scheduler.schedule(after: clock.real(exchange(&spent, with: 0)), lifetime: lifetime) { [self] in release() }
     }
+
+    /// Lets the running piece of work take time. Its results are visible at once, and the next piece waits.
+    package func spend(_ time: Duration) { spent += time.nanoseconds }
 
     package var isBusy: Bool { !queue.isEmpty }
 
