@@ -46,7 +46,7 @@ package final class OverloadSimulation {
         for tick in 0..<tickCount {
             for _ in 0..<factor * Int(Self.tick / callers.price) {
                 let proposes = random.next() % 100 < proposalShare
-                callers.call(at: random.pick(world.nodeIDs), proposes: proposes, timeout: timeout)
+                callers.call(at: random.pick(world.nodes).id, proposes: proposes, timeout: timeout)
             }
             if tick == tickCount / 4 { strike(fault) }
             try pass(Self.tick)
@@ -77,7 +77,7 @@ package final class OverloadSimulation {
     }
 
     private func awaitWrites(within limit: Duration, _ what: String) throws {
-        let running = world.nodeIDs.filter { callers.nodes[$0] != nil }
+        let running = world.nodes.map(\.id).filter { callers.nodes[$0] != nil }
         let answeredCount = Locked(0)
         for id in running {
             callers.call(at: id, proposes: false, timeout: limit) { answeredCount.withLock { $0 += 1 } }
