@@ -10,12 +10,13 @@ from statistics import median
 from typing import Any
 
 from .network import PUT_FLOORS, ZONES
-from .picture import failover_picture
+from .picture import failover_picture, overload_picture
 from .runner import Figures
 from .tables import TABLES, Runs, number, system_names, table
 from .wan import Put
 
 PICTURE = "docs/reference/failover.svg"
+OVERLOAD_PICTURE = "overload.svg"
 
 Results = dict[str, Any]
 
@@ -102,6 +103,9 @@ def write(root: Path, results: Results) -> None:
     blocks = {"origin": origin(list(current_parts(results).values()))}
     for name in TABLES:
         blocks |= part_blocks(results, name)
+    if overload := results["parts"].get("overload"):
+        (root / "docs/reference" / OVERLOAD_PICTURE).write_text(overload_picture(overload["figures"]))
+        blocks["overload"] = f"![Useful writes and recovery against the offered load]({OVERLOAD_PICTURE})\n\n{blocks['overload']}"
     replace_blocks(root / "docs/reference/performance.md", blocks)
     replace_blocks(root / "README.md", {"figures": readme_block(results)})
     if "wan" in current_parts(results):

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Callable, Iterator, NamedTuple
 
 from .allocations import AllocationCounter
+from .overload import overload
 from .restarts import restarts
 from .runner import Figures, Runner, Skipped, path_of
+from .snapshots import snapshots
 from .system_calls import SystemCallCounter, can_count, next_line
 from .wan import wan
 
@@ -237,6 +239,8 @@ class Part(NamedTuple):
 
 PARTS = {
     "library": Part(library, ["vote-benchmark"]),
+    "overload": Part(overload, ["vote-benchmark"]),
+    "snapshots": Part(snapshots, ["vote-benchmark"]),
     "actors": Part(actors, ["actor-benchmark"], seconds=8),
     "server": Part(server, ["raft-benchmark"]),
     "failover": Part(failover, ["raft-benchmark"]),

@@ -4,6 +4,7 @@ from statistics import median
 from typing import Callable
 
 from .network import PUT_FLOORS, ZONES
+from .overload import CAPACITY, MAXIMUM_RECOVERY_SECONDS
 from .runner import Figures
 
 Runs = list[float]
@@ -85,6 +86,41 @@ def tuning_table(library: Figures) -> str:
     titles = {"untuned": "the manual's `write`", "step1": "after step 1", "step2": "after steps 1 and 2", "step3": "after steps 1 to 3"}
     rows = [[title, cell(ours[row]), ratio(ours[row], ours["untuned"])] for row, title in titles.items()]
     return table(["1,024 callers at the leader", "writes/s", "ratio to the first row"], rows)
+
+
+def overload_table(overload: Figures) -> str:
+    """The picture shows each point. This table has the worst ones."""
+    multiples = overload["multiples"]
+    rows = []
+    notes = []
+    for callers, timeout in overload["timeouts"].items():
+        for name, system in overload["systems"].items():
+            points = system[callers]
+            useful = [point["usefulPerSecond"] for point in points]
+            peak = max(useful, key=median)
+            lowest = min((runs for multiple, runs in zip(multiples, useful) if multiple >= 1), key=median)
+            recovery = max((point["recoverySeconds"] for point in points), key=median)
+            recovery_cell = cell(recovery) if min(recovery) < MAXIMUM_RECOVERY_SECONDS else f"over {MAXIMUM_RECOVERY_SECONDS}"
+            rows.append([f"{timeout} s", name, cell(peak), cell(lowest), ratio(lowest, peak) if median(peak) else "", recovery_cell])
+            for multiple, point in zip(multiples, points):
+                offered = median(point["offeredPerSecond"])
+                if offered < 0.9 * multiple * CAPACITY:
+                    notes.append(f"At {multiple} ×, the {callers} callers of {name} made only {number(offered)} calls a second.")
+    head = ["timeout", "", "useful writes/s at the peak", "lowest from 1 × on", "ratio to the peak", "longest recovery, s"]
+    return "\n\n".join([table(head, rows), *notes])
+
+
+def snapshots_table(snapshots: Figures) -> str:
+    sizes = snapshots["sizes"]
+    rows = [["memory with the state, MiB", *(number(size["stateMebibytes"]) for size in sizes)],
+            ["memory that the manual asks for, MiB", *(number(size["advisedMebibytes"]) for size in sizes)]]
+    for step in "snapshot", "restart", "join":
+        rows.append([f"{step}, s", *(cell(size["steps"][step]["seconds"]) for size in sizes)])
+        rows.append([f"{step}, peak MiB", *(cell(size["steps"][step]["peakMebibytes"]) for size in sizes)])
+    head = ["", *(f"snapshot of {size['snapshotBytes'] / 1e6:.0f} MB" for size in sizes)]
+    note = "A control group limited each node to the memory that the manual asks for." if snapshots["isLimited"] else (
+        "The nodes were not limited to the memory that the manual asks for.")
+    return f"{table(head, rows)}\n\n{note}"
 
 
 def actors_table(runs: Figures) -> str:
@@ -194,6 +230,8 @@ def bare_table(by_callers: Figures) -> str:
 # For each part, its tables by the names of their marks in the pages.
 TABLES: dict[str, dict[str, Callable[[Figures], str]]] = {
     "library": {"library": library_table, "tuning": tuning_table},
+    "overload": {"overload": overload_table},
+    "snapshots": {"snapshots": snapshots_table},
     "actors": {"actors": actors_table},
     "server": {"server": server_table},
     "failover": {"failover": failover_table},

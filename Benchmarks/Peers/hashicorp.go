@@ -34,15 +34,19 @@ func main() {
 		config := raft.DefaultConfig()
 		config.LocalID = name(id)
 		config.Logger = logger
-		// The largest batches that the library allows, for many clients.
-		config.MaxAppendEntries = 1024
-		config.BatchApplyCh = true
+		// The largest batches that the library allows, for many clients. They would lengthen its queues under overload.
+		if *rate == 0 {
+			config.MaxAppendEntries = 1024
+			config.BatchApplyCh = true
+		}
 		logs, stable := stores(id)
 		snapshots := raft.NewDiscardSnapshotStore()
 		check(raft.BootstrapCluster(config, logs, stable, snapshots, transport, members))
 		counts := tally{}
 		var state raft.FSM = machine{}
-		if *votes {
+		if *rate > 0 {
+			state = slowMachine{voteMachine{counts: counts}}
+		} else if *votes {
 			state = voteMachine{counts: counts}
 		}
 		node, err := raft.NewRaft(config, state, logs, stable, snapshots, transport)
@@ -51,6 +55,18 @@ func main() {
 		tallies[node] = counts
 	}
 	leader := leader(nodes)
+	if *rate > 0 {
+		measureOverload(func(command []byte, timeout time.Duration) error {
+			// An overload can move the leadership.
+			for _, node := range nodes {
+				if node.State() == raft.Leader {
+					return node.Apply(command, timeout).Error()
+				}
+			}
+			return raft.ErrNotLeader
+		})
+		return
+	}
 	if *votes {
 		propose := func(_ int, command []byte) error { return leader.Apply(command, 5*time.Second).Error() }
 		measureVotes(propose, func() int {
@@ -164,4 +180,12 @@ func (m voteMachine) ApplyBatch(entries []*raft.Log) []any {
 		results[i] = m.Apply(entry)
 	}
 	return results
+}
+
+// slowMachine sleeps for each vote. It hides ApplyBatch, which would delay each answer until the end of its batch.
+type slowMachine struct{ raft.FSM }
+
+func (m slowMachine) Apply(entry *raft.Log) any {
+	time.Sleep(applyTime)
+	return m.FSM.Apply(entry)
 }

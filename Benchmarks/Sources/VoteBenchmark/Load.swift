@@ -22,13 +22,10 @@ struct Load<Counter: VoteCounter> {
     private let settings: VoteBenchmark
     private let note: String
 
-    /// Waits for a leader.
-    init(nodes: [RaftNode<Counter>], settings: VoteBenchmark) async throws {
+    init(nodes: [RaftNode<Counter>], leader: RaftNode<Counter>, settings: VoteBenchmark) {
         self.nodes = nodes
+        self.leader = leader
         self.settings = settings
-        let elected = try await nodes[0].untilLeader(within: .seconds(60))
-        leader = nodes[Int(elected.id.rawValue) - 1]
-        try await leader.barrier()
         let letters = (0..<settings.valueSize).map { _ in UInt8.random(in: UInt8(ascii: "a")...UInt8(ascii: "z")) }
         note = String(decoding: letters, as: UTF8.self)
     }
@@ -53,7 +50,7 @@ struct Load<Counter: VoteCounter> {
         let report = Report(
             commandsPerSecond: Double(count) / seconds, count: count, cpuMicroseconds: time / Double(count),
             lightP99Milliseconds: times.isEmpty ? nil : times[times.count * 99 / 100] / .milliseconds(1))
-        printAtOnce(String(decoding: try JSONEncoder().encode(report), as: UTF8.self))
+        try printAtOnce(json: report)
     }
 
     /// Votes once for each of many names, which take 100 bytes each in a snapshot. Returns their number.
@@ -119,6 +116,4 @@ struct Load<Counter: VoteCounter> {
         clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time)
         return Double(time.tv_sec) * 1e6 + Double(time.tv_nsec) / 1e3
     }
-
-    private func printAtOnce(_ line: String) { FileHandle.standardOutput.write(Data("\(line)\n".utf8)) }
 }

@@ -20,6 +20,12 @@ struct VoteBenchmark: AsyncParsableCommand {
             1  Propose at the leader without options.
             2  Apply commands on the node's event loop.
             3  Encode commands by hand.
+
+            With --rate, votes arrive however slow the answers are, and each takes 1 ms to apply. The program reports \
+            how many were answered in time, and how soon the latency was normal again.
+
+            --step measures a state of accounts instead, with one node in each process. Run `snapshot`, then \
+            `restart`, and `join` while that still runs. Give all the same --data and --state-megabytes.
             """)
 
     @Option(help: ArgumentHelp("The number of concurrent callers.", valueName: "n")) var clients = 1024
@@ -32,6 +38,9 @@ struct VoteBenchmark: AsyncParsableCommand {
     @Option(help: ArgumentHelp("First vote for other names, until a snapshot has this size.", valueName: "n"))
     var stateMegabytes = 0
     @Option(help: ArgumentHelp("The number of tuning steps.", valueName: "n")) var tuning = 0
+    @Option(help: ArgumentHelp("Start this many votes a second, instead of --clients.", valueName: "n")) var rate: Int?
+    @Option(help: ArgumentHelp("How long each caller of --rate waits.", valueName: "s")) var timeout = 3.0
+    @Option(help: "Measure the time and the memory of this step.") var step: Snapshots.Step?
     @Option(help: ArgumentHelp("A new directory for the nodes, on a real disk.", valueName: "dir")) var data: String
     @Option(help: ArgumentHelp("The nodes listen on the three ports above this one.", valueName: "n")) var port = 28140
 
@@ -46,24 +55,35 @@ struct VoteBenchmark: AsyncParsableCommand {
         guard (0...1000).contains(stateMegabytes) else {
             throw ValidationError("--state-megabytes \(stateMegabytes): 0 to 1000")
         }
+        if let rate, !(1...100_000).contains(rate) { throw ValidationError("--rate \(rate): 1 to 100000") }
+        guard (0.001...30).contains(timeout) else { throw ValidationError("--timeout \(timeout): 0.001 to 30") }
+        guard [rate != nil, step != nil, tuning > 0].count(where: { $0 }) <= 1 else {
+            throw ValidationError("--rate, --step and --tuning exclude each other; give only one")
+        }
         if tuning > 0, spread {
             throw ValidationError("--tuning proposes without options; omit --spread and --call")
         }
     }
 
     func run() async throws {
+        let cluster = Cluster(directory: data, port: port)
+        if let step { return try await Snapshots(cluster: cluster, megabytes: stateMegabytes).measure(step) }
+        try cluster.create()
+        if let rate {
+            return try await cluster.run(SlowVotes.self) { nodes, leader in
+                try await Overload(nodes: nodes, leader: leader, settings: self).measure(rate: rate)
+            }
+        }
         switch tuning {
-        case 0, 1: try await measure(Votes.self)
-        case 2: try await measure(InlineVotes.self)
-        default: try await measure(EncodedVotes.self)
+        case 0, 1: try await measure(Votes.self, in: cluster)
+        case 2: try await measure(InlineVotes.self, in: cluster)
+        default: try await measure(EncodedVotes.self, in: cluster)
         }
     }
 
-    private func measure<Counter: VoteCounter>(_: Counter.Type) async throws {
-        let cluster = try Cluster<Counter>(directory: data, port: port)
-        try await cluster.run { nodes in
-            let load = try await Load(nodes: nodes, settings: self)
-            try await load.measure()
+    private func measure<Counter: VoteCounter>(_: Counter.Type, in cluster: Cluster) async throws {
+        try await cluster.run(Counter.self) { nodes, leader in
+            try await Load(nodes: nodes, leader: leader, settings: self).measure()
         }
     }
 }

@@ -1,3 +1,4 @@
+internal import Foundation
 internal import RaftNodes
 
 /// A state machine that counts the votes for each name.
@@ -22,6 +23,19 @@ struct Votes: VoteCounter, Codable {
     mutating func apply(_ vote: Vote, at id: LogID) -> Int {
         counts[vote.name, default: 0] += 1
         return counts[vote.name, default: 0]
+    }
+}
+
+/// ``Votes``, with an `apply` of 1 ms. It sleeps, so that three nodes and their callers do not compete for processors.
+struct SlowVotes: VoteCounter, Codable {
+    private var votes = Votes()
+    var counts: [String: Int] { votes.counts }
+
+    static func vote(name: String, note: String) -> Votes.Vote { Votes.Vote(name: name, note: note) }
+
+    mutating func apply(_ vote: Votes.Vote, at id: LogID) -> Int {
+        usleep(1000)
+        return votes.apply(vote, at: id)
     }
 }
 
