@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +20,10 @@ import (
 
 func main() {
 	parseOptions()
+	if *rate > 0 {
+		// As many as three processes would have. Otherwise the nodes' sleeps and syncs occupy all of them.
+		runtime.GOMAXPROCS(3 * runtime.GOMAXPROCS(0))
+	}
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: os.Stderr})
 	transports := memoryTransports()
 	if *data != "" {
@@ -186,6 +191,6 @@ func (m voteMachine) ApplyBatch(entries []*raft.Log) []any {
 type slowMachine struct{ raft.FSM }
 
 func (m slowMachine) Apply(entry *raft.Log) any {
-	time.Sleep(applyTime)
+	sleepToApply()
 	return m.FSM.Apply(entry)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -45,6 +46,13 @@ func measureOverload(propose func(command []byte, timeout time.Duration) error) 
 		UsualMilliseconds: usual.Seconds() * 1000,
 		RecoverySeconds:   recovery.Seconds(),
 	}))
+}
+
+// sleepToApply blocks its thread, as the Swift program does. On a busy scheduler, time.Sleep takes twice as long.
+func sleepToApply() {
+	rest := syscall.NsecToTimespec(int64(applyTime))
+	for syscall.Nanosleep(&rest, &rest) == syscall.EINTR {
+	}
 }
 
 func duration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
