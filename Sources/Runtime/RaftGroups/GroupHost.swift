@@ -32,6 +32,9 @@ package final class GroupHost<Machine: StateMachine>: Sendable {
         factory = ReplicaFactory(context, machine: machine)
         supervisor = HostSupervisor(context, factory: factory, published: published)
         try context.open(SharedLog.Events(failed: failed) { [weak supervisor] in supervisor?.send(.logCrowded($0)) })
+        template.environment.traps?.onThrownError.set { [weak supervisor] in
+            supervisor?.post(.replicaThrew(cluster: $0))
+        }
         if let conflict = settings.layout?.conflict(with: log.contents.replicas.map { $1.name }) {
             log.close()
             throw RaftError(.wrongDirectory, "\(directory.path) cannot be used: \(conflict)")

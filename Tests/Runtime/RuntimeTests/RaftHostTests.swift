@@ -287,8 +287,9 @@ struct RaftHostTests {
             try host.group("slow").propose(.init(amount: 0)) { _ in }
             await #expect(throws: RaftError.self) { try await host.group("failing").propose(.init(amount: -1)) }
             for total in 1...20 { #expect(try await host.group("well").propose(.init(amount: 1)) == total) }
-            try await eventually("the count of stopped groups") { host.status.stoppedCount == 1 }
-            try await host.delete("failing", force: true, timeout: Self.patience)
+            try await eventually("the failing group serves again") {
+                (try? await host.group("failing").write(.init(amount: 1))) != nil
+            }
         }
     }
 

@@ -912,10 +912,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         traps.recordError(error, at: entry, of: Machine.Command.self)
         let reason = RaftError(
             .stateMachine,
-            "\(text). That counts as a trap, so start the process again: see docs/library/traps.md. To refuse a command, return an output that says so"
+            "\(text). That counts as a trap, so the node must start again: see docs/library/traps.md. To refuse a command, return an output that says so"
         )
         fail(reason)
-        traps.ledger.onThrownError(reason)
+        traps.ledger.onThrownError(settings.cluster)
     }
 
     /// Leaves out the entries that are skipped or passed over, and fails their callers.

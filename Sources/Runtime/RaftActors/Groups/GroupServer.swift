@@ -9,8 +9,8 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
     package let host: GroupHost<Machine>
     package let replicas: LocalReplicas<Engine>
     package let backups: HostBackupService<Machine>
-    /// Yields the error after which the host must stop: its log cannot be written, a restore has superseded it, its program
-    /// does not fit the data, or `apply` has thrown an error that counts as a trap.
+    /// Yields the error after which the host must stop: its log cannot be written, a restore has superseded it, or its
+    /// program does not fit the data.
     let failures: AsyncStream<RaftError>
     private let failed: AsyncStream<RaftError>.Continuation
     let resources: any HostResources
@@ -103,7 +103,6 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         template.environment.traps?.onTrap.set { [weak host] in
             host?.drain(true, within: .seconds(1), HostCall { _ in })
         }
-        template.environment.traps?.onThrownError.set { failed.yield($0) }
         replays = HostReplayChecks(services)
         calls = HostCalls(from: host, resources.dial)
         replicas = LocalReplicas(makeClientLoop: resources.makeClientLoop) {

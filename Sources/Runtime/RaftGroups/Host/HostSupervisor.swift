@@ -22,6 +22,8 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         case call(HostOperation, HostCall)
         case prepare(String, host: NodeID, address: String, HostCall)
         case redirect(String, done: @Sendable (Redirection) -> Void)
+        /// See `TrapLedger.onThrownError`.
+        case replicaThrew(cluster: String)
         /// The log has grown beyond its limit. Lists replicas with the bytes that they hold in it.
         case logCrowded([(replica: Incarnation, byteCount: Int)])
         case replica(ReplicaEvent<Machine>)
@@ -68,6 +70,7 @@ actor HostSupervisor<Machine: StateMachine>: HostActor {
         case .call(let operation, let call): route(operation, call)
         case .prepare(let name, let host, let address, let call): operations.prepare(name, on: host, at: address, call)
         case .redirect(let name, let done): operations.redirect(from: name, done)
+        case .replicaThrew(let cluster): replicas.send(.restart(context.group(ofCluster: cluster)))
         case .logCrowded(let sizes): replicas.send(.makeRoom(sizes))
         case .replica(let event): route(event)
         }

@@ -72,6 +72,21 @@ extension ReplicaManager {
         start(replica) { [self] in finishChange(of: name, done) }
     }
 
+    /// Starts a stopped replica again, as a trap would with the whole process. It waits, because the trap may not have been
+    /// recorded, and would then recur at once.
+    func restartSoon(_ name: String) {
+        guard let old = replicas[name] else { return }
+        let restart = action { [self] in
+            guard replicas[name] === old, !phase.isStopping else { return }
+            guard !isChanging(name) else { return restartSoon(name) }
+            beginChange(of: name)
+            stop(old, LinkEnd("host \(id) starts its replica of group \(name) again")) { [self] in
+                install(Replica(name, old.incarnation, founding: old.founding, connections)) { _ in }
+            }
+        }
+        loop.after(.seconds(1), Block(restart))
+    }
+
     /// - Parameter next: runs in a later pass of the loop, also if the replica cannot start.
     private func start(_ replica: Replica<Machine>, then next: @escaping () -> Void) {
         let done = posting(next)

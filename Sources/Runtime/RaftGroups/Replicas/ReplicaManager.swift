@@ -23,6 +23,7 @@ actor ReplicaManager<Machine: StateMachine>: HostActor {
         case releaseAll
 
         case begin(Replica<Machine>, done: Changed)
+        case restart(String)
         case end(String, ReplicaEnd, done: Changed? = nil)
         case recover(Replica<Machine>, RecoveryPlan.Condition, done: Changed)
         /// Runs a request after the current change of a name.
@@ -77,6 +78,7 @@ actor ReplicaManager<Machine: StateMachine>: HostActor {
         case .abandonAll: abandonAll()
         case .releaseAll: releaseAll()
         case .begin(let replica, let done): begin(replica, done)
+        case .restart(let name): restartSoon(name)
         case .end(let name, let manner, let done): end(name, manner, done)
         case .recover(let replica, let condition, let done): recover(replica, condition, done)
         case .postpone(let name, let request): changes[name]?.append(request)

@@ -16,8 +16,8 @@ package final class TrapLedger: Sendable {
     let prepareThread: @Sendable () -> Void
     /// Hears that the process is about to end because of a trap outside an entry.
     package let onTrap = LockedFunction<Void>()
-    /// Hears of an error that counts as a trap. The process must end, as it does after one.
-    package let onThrownError = LockedFunction<RaftError>()
+    /// Hears the cluster name of a replica that has stopped for an error that counts as a trap. It must start again.
+    package let onThrownError = LockedFunction<String>()
     package let hangs = HangWatch()
     /// The work that has ended the last process, by cluster. Each replica records its own when it opens.
     let unrecorded = Locked<[String: [ProcessEnd.Work]]>([:])
