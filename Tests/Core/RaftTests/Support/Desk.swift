@@ -158,6 +158,9 @@ final class Desk<Rules: RoleRules> {
         return (transition, effects.map(Act.init))
     }
 
+    /// Lets the state machine catch up. A leader admits few commands while it applies none.
+    func applyAll() { state.noteApplied(through: state.applyOrdered) }
+
     /// Completes all disk writes among these effects.
     func sync(_ effects: [Effect]) {
         var none = Effects()

@@ -159,7 +159,7 @@ extension StoredProperty {
         guard isStrong, !name.hasPrefix("$"), !(type is any LocalMark.Type) else { return false }
         func isEmpty<Value>(_: Value.Type) -> Bool { MemoryLayout<Value>.size == 0 }
         if type is any Codable.Type { return true }
-        return isVariable && TypeShape.isPlainData(type) && !_openExistential(type, do: isEmpty)
+        return isVariable && TypeShape.isPlainData(type) && !isEmpty(type)
     }
 
     /// A property wrapper has the name of its property with an underscore.
@@ -180,7 +180,7 @@ extension StoredProperty {
             dump(value(as: Value.self, in: root), to: &text)
             return Array(text.utf8)
         }
-        guard let type = type as? any Encodable.Type else { return _openExistential(self.type, do: describe) }
+        guard let type = type as? any Encodable.Type else { return describe(as: self.type) }
         return encode(as: type)
     }
 }

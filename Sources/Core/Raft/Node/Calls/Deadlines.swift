@@ -75,9 +75,21 @@ final class Deadlines: Sendable {
         /// Returns the memory of a burst of calls, also if one with an early deadline still waits.
         mutating func shrink(at now: Instant) {
             guard limit > 4096, count == 0 || now - shrunkAt >= Deadlines.reach else { return }
+            shrunkAt = now
+            guard isMostlyStale else { return }
             dropSettled()
             orderly = Deque(Array(orderly))
-            (limit, shrunkAt) = (max(64, 2 * count), now)
+            limit = max(64, 2 * count)
+        }
+
+        /// Looks only at some calls, because the node's loop must not walk those of all waiting callers again and again.
+        private var isMostlyStale: Bool {
+            guard count > limit / 8 else { return true }
+            let unordered = others.unordered
+            let samples = stride(from: 0, to: count, by: count / 32).map { place in
+                place < orderly.count ? orderly[place] : unordered[place - orderly.count]
+            }
+            return 2 * samples.count(where: \.call.isSettled) > samples.count
         }
 
         /// Reserves the next timer and returns its time. Nil if the existing timers are enough.

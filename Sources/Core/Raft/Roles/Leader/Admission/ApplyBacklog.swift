@@ -30,8 +30,10 @@ struct ApplyBacklog: Sendable {
         if sample == nil, state.log.last.index > state.commitIndex { sample = (state.log.last.index, state.now) }
     }
 
-    /// - Parameter gatheredCount: the commands that are admitted, and not in the log yet.
-    func room(gatheredCount: Int, _ state: borrowing NodeState) -> Int {
+    /// - Parameters:
+    ///   - gatheredCount: the commands that are admitted, and not in the log yet.
+    ///   - patience: that of the next caller. A hasty one needs a shorter backlog.
+    func room(gatheredCount: Int, patience: @autoclosure () -> Duration?, _ state: borrowing NodeState) -> Int {
         let count = state.log.last.index.distance(above: state.lastApplied) + gatheredCount
         if let progress, progress.index == state.lastApplied, state.applyOrdered > state.lastApplied,
             state.now - progress.since > Self.stallTime
@@ -39,6 +41,7 @@ struct ApplyBacklog: Sendable {
             return Self.minimumCount - count
         }
         guard state.room.price > .zero else { return .max }
-        return max(Int((Self.workTime + commitTime * 1.5) / state.room.price), Self.minimumCount) - count
+        let work = patience().map { min($0 / 3, Self.workTime) } ?? Self.workTime
+        return max(Int((work + commitTime * 1.5) / state.room.price), Self.minimumCount) - count
     }
 }

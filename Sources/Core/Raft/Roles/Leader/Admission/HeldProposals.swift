@@ -27,6 +27,8 @@ struct HeldProposals: Sendable {
     var hasOrdinary: Bool { !ordinary.isEmpty }
     var nextExpiry: Instant? { earliest(ordinary.first?.expiry, returnable.first?.expiry) }
     var oldest: Instant? { earliest(ordinary.first?.since, returnable.first?.since) }
+    var nextPatience: Duration? { (isTurnOfReturnable ? returnable.first : ordinary.first)?.proposal.patience }
+    private var isTurnOfReturnable: Bool { ordinary.isEmpty || !returnable.isEmpty && lead > 0 }
 
     /// Returns false if those before it have waited for longer than its caller will.
     ///
@@ -57,7 +59,7 @@ struct HeldProposals: Sendable {
     ///
     /// - Parameter maximumCount: a batch with more commands is divided.
     mutating func takeNext(maximumCount: Int) -> Proposal? {
-        let isReturnable = ordinary.isEmpty || !returnable.isEmpty && lead > 0
+        let isReturnable = isTurnOfReturnable
         guard let first = isReturnable ? returnable.popFirst() : ordinary.popFirst() else { return nil }
         var next = taken(first).proposal
         if next.ends != nil, next.entryCount > maximumCount {

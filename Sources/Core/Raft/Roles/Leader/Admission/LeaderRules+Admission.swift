@@ -33,9 +33,8 @@ extension LeaderRules {
     /// Returns false if the proposal need not wait.
     @inline(__always)
     mutating func holds(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
-        if admission.held.isEmpty, admission.backlog.room(gatheredCount: gatheredCount, state) >= proposal.entryCount {
-            return false
-        }
+        let room = admission.backlog.room(gatheredCount: gatheredCount, patience: proposal.patience, state)
+        if room >= proposal.entryCount, admission.held.isEmpty { return false }
         return hold(proposal, state, &effects)
     }
 
@@ -71,7 +70,9 @@ extension LeaderRules {
                 expired.append(proposal.call)
                 continue
             }
-            let room = refusesAll ? .max : admission.backlog.room(gatheredCount: gatheredCount, state)
+            let patience = admission.held.nextPatience
+            let room =
+                refusesAll ? .max : admission.backlog.room(gatheredCount: gatheredCount, patience: patience, state)
             guard room > 0, let next = admission.held.takeNext(maximumCount: max(room, wholeCount)) else { break }
             propose(next, hasWaited: true, state, &effects)
         }

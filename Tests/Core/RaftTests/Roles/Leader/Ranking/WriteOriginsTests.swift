@@ -70,6 +70,7 @@ struct WriteOriginsTests {
         desk.begin()
         desk.step(peers.map { .streamStarted($0, Leaders.stream($0)) })
         for _ in 0..<120 where desk.rules.transfer == nil {
+            desk.applyAll()
             desk.step([.command("x"), .local(.wrote(1, near: 4))])
             let last = desk.state.log.last.index
             desk.step([.durable(desk.lastWrite!)])

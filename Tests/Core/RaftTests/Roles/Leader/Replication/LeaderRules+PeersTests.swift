@@ -153,6 +153,7 @@ struct LeaderRulesPeersTests {
         #expect(Self.appends(2, again).first?.relayTargets == [] && Self.appends(3, again).count == 1)
         desk.step([2, 3, 4].map { Places.acknowledges($0, desk) } + [.durable(desk.lastWrite!)])
         Places.pass(.seconds(11), desk, answering: [2: .ms(1), 3: .ms(1), 4: .ms(1)])
+        desk.applyAll()
         #expect(Self.appends(2, desk.step([Self.large]).acts).first?.relayTargets.map(\.node) == [3], "another attempt")
     }
 

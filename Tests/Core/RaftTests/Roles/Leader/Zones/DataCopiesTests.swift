@@ -21,6 +21,7 @@ struct DataCopiesTests {
 
     /// Appends a command, which the leader and these peers store.
     private func write(_ desk: LeaderDesk, storedBy peers: [NodeID] = []) {
+        desk.applyAll()
         desk.step([.command("a")])
         desk.step([.durable(desk.lastWrite!)])
         let last = desk.state.log.last.index

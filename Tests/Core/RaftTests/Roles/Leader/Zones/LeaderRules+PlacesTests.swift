@@ -244,6 +244,7 @@ struct LeaderRulesPlacesTests {
         func keepsUp() -> Bool { desk.rules.isNearEnd(Places.progress(4, desk), desk.state) }
         #expect(keepsUp())
         for _ in 0..<12 {
+            desk.applyAll()
             for text in ["a", "b", "c", "d", "e"] { desk.step([.command(text)]) }
             Places.pass(.ms(100), desk, answering: [2: .ms(1), 3: .ms(1)])
         }
