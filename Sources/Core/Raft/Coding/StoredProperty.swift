@@ -71,6 +71,21 @@ struct StoredProperty<Root> {
         return withAddress(in: &root) { $0.load(as: Value.self) } as Value
     }
 
+    var byteCount: Int {
+        func size<Value>(of _: Value.Type) -> Int { MemoryLayout<Value>.size }
+        return _openExistential(type, do: size)
+    }
+
+    /// The value with all its parts, as text.
+    func dumped(in root: Root) -> String {
+        func describe<Value>(as _: Value.Type) -> String {
+            var text = ""
+            dump(value(as: Value.self, in: root), to: &text)
+            return text
+        }
+        return _openExistential(type, do: describe)
+    }
+
     /// Does nothing for a constant, or a value of another type.
     func set<Value>(to value: Value, in root: inout Root) {
         guard isVariable, Value.self == type else { return }

@@ -157,9 +157,8 @@ extension StoredProperty {
     /// A `lazy` property is computed again. Plain data lacks only a conformance.
     var couldBeCoded: Bool {
         guard isStrong, !name.hasPrefix("$"), !(type is any LocalMark.Type) else { return false }
-        func isEmpty<Value>(_: Value.Type) -> Bool { MemoryLayout<Value>.size == 0 }
         if type is any Codable.Type { return true }
-        return isVariable && TypeShape.isPlainData(type) && !isEmpty(type)
+        return isVariable && byteCount > 0 && TypeShape.isPlainData(type)
     }
 
     /// A property wrapper has the name of its property with an underscore.
@@ -175,12 +174,7 @@ extension StoredProperty {
         func encode<Value: Encodable>(as _: Value.Type) -> [UInt8]? {
             value(as: Value.self, in: root).flatMap { try? CodedValue.message($0) }
         }
-        func describe<Value>(as _: Value.Type) -> [UInt8] {
-            var text = ""
-            dump(value(as: Value.self, in: root), to: &text)
-            return Array(text.utf8)
-        }
-        guard let type = type as? any Encodable.Type else { return describe(as: self.type) }
+        guard let type = type as? any Encodable.Type else { return Array(dumped(in: root).utf8) }
         return encode(as: type)
     }
 }
