@@ -6,6 +6,9 @@ import Testing
 
 /// A counter that fails for a negative amount, and blocks for 0 until it is released.
 private struct Moody: StateMachine, Codable {
+    /// Fails its whole batch. No entry is to blame for that, so the host does not start the replica again.
+    static let ruin = Counter.Add(amount: -2)
+
     private enum CodingKeys: CodingKey { case total }
     private(set) var total = 0
     var gate = DispatchSemaphore(value: 0)
@@ -18,6 +21,18 @@ private struct Moody: StateMachine, Codable {
         if command.amount == 0 { gate.wait() }
         total += command.amount
         return total
+    }
+
+    mutating func apply(_ batch: CommandBatch<Counter.Add>, into outputs: inout [Int]) throws {
+        var isRuined = false
+        try batch.forEachCommand { command, id in
+            if command.amount == Self.ruin.amount {
+                isRuined = true
+            } else {
+                outputs.append(try apply(command, at: id))
+            }
+        }
+        if isRuined { throw Unexpected("a ruinous amount") }
     }
 }
 
@@ -86,8 +101,9 @@ struct RaftHostTests {
         let lab = try RuntimeLab()
         let entry = try await lab.host { host in
             for name in ["bad", "well"] { try await host.create(name, on: [1], timeout: Self.patience) }
+            try await eventually("the leaders have logged their notes") { host.status.restingCount == 2 }
             _ = try await host.group("well").propose(.init(amount: 5))
-            await #expect(throws: RaftError.self) { try await host.group("bad").propose(.init(amount: -1)) }
+            await #expect(throws: RaftError.self) { try await host.group("bad").propose(Moody.ruin) }
             let last = try host.group("well").status.last
             #expect(try host.group("bad").status.last == last)
             return last
@@ -114,9 +130,10 @@ struct RaftHostTests {
             configure: { _ in },
             { host in
                 for name in ["bad", "well", "saved"] { try await host.create(name, on: [1], timeout: Self.patience) }
+                try await eventually("the leaders have logged their notes") { host.status.restingCount == 3 }
                 for name in ["well", "saved"] { _ = try await host.group(name).propose(.init(amount: 5)) }
                 try await host.group("saved").triggerSnapshot()
-                await #expect(throws: RaftError.self) { try await host.group("bad").propose(.init(amount: -1)) }
+                await #expect(throws: RaftError.self) { try await host.group("bad").propose(Moody.ruin) }
                 return try host.group("bad").status.last
             })
         #expect(throws: RaftError.self) { try replayRaftDirectory(lab.data(1), group: "bad") { Moody() } }
