@@ -51,16 +51,21 @@ static void *exit_soon(void *code) {
     _exit((int)(intptr_t)code);
 }
 
+static void flush_unlocked_output(void) {
+    if (ftrylockfile(stdout) != 0) return;
+    fflush(stdout);
+    funlockfile(stdout);
+}
+
 // A flush of all streams takes the lock of each, and a thread that waits in readLine() keeps that of standard input. Without
 // the flush, a program would lose what it has written to its own files.
 void raft_exit(int code) {
+    // Success promises the whole output, however slow its reader is.
+    if (code == 0) flush_unlocked_output();
     pthread_t thread;
     const bool has_deadline = pthread_create(&thread, NULL, exit_soon, (void *)(intptr_t)code) == 0;
     // First, because it may come after a locked stream.
-    if (ftrylockfile(stdout) == 0) {
-        fflush(stdout);
-        funlockfile(stdout);
-    }
+    flush_unlocked_output();
     if (has_deadline) fflush(NULL);
     _exit(code);
 }

@@ -152,7 +152,7 @@ uintptr_t raft_code_offset(uintptr_t address);
 void *raft_open_library(const char *name, int version);
 /// Makes the standard output write each line at once.
 void raft_buffer_by_line(void);
-/// Flushes the streams of the C library for at most a second, and ends the process without its exit handlers.
+/// Flushes the streams of the C library without waiting for their locks for more than a second, and ends the process without its exit handlers.
 __attribute__((noreturn)) void raft_exit(int code);
 /// Call this before a dispatch source is made for a signal, so that the signal does not also end the process.
 void raft_catch_signal(int number);
