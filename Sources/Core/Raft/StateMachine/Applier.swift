@@ -206,7 +206,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         switch event {
         case .trap(let event):
             do { try trapped.receive(event, in: self) } catch { fail(error) }
-        case .replayMarkIsDue: replayChecker?.markRegularly(in: self)
+        case .replayMarkIsDue:
+            // The gate may have opened after the last entry.
+            if seals.hasMisfit, refusesProgram() { return serveReads() }
+            replayChecker?.markRegularly(in: self)
         }
     }
 
@@ -263,6 +266,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             case .close(let done): end(done)
             }
             applyAll()
+            if seals.hasMisfit { refusesProgram() }
             serveReads()
         }
         taken.empty()
@@ -284,6 +288,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             let applied = try opened(start)
             isOpen = true
             outputPace = OutputPace(for: machine)
+            // As after a restore, no entry follows that could replace the snapshot's shapes.
+            if applied == start.logEnd, let refusal = seals.refusalOfProgram() { throw refusal }
             lastApplied = applied?.index ?? 0
             lastAppliedID = applied ?? .zero
             configuration = start.configurations.last { $0.id.index <= lastApplied }
@@ -386,12 +392,13 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             // The pause is long, because each attempt fills the disk.
             return awaitRoom(
                 for: "\(manifest)", error, .seconds(10), then: .restore(manifest, result, installs: installs))
-        } catch  where isClosedProgram && seals.misfit == nil {
+        } catch  where isClosedProgram {
             // A later build may have written it. This member's vote is still needed.
             let text = "cannot restore the state that matches; update this member: \(error)"
             return gate.close(for: StateDifference(text), telling: node)
         } catch {
-            return fail(seals.misfit ?? RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
+            return fail(
+                seals.refusalOfProgram() ?? RaftError(.stateMachine, "\(manifest) could not be restored: \(error)"))
         }
         if shortage != nil { endShortage() }
         failureOfWrongState = nil
@@ -412,7 +419,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
     private func restore(_ contents: inout SnapshotContents, through last: LogID, isStart: Bool) throws {
         contents.isOfThisProgram = replayChecker?.isOfThisProgram(contents) ?? false
         let front = try contents.takeFront()
-        try seals.checkShapes(in: front, settings)
+        seals.noteShapes(in: front, settings)
         let table = front.sessions
         // The rows are a copy of every reply.
         let records = Machine.sessions == .kept ? table.records : []
@@ -583,6 +590,10 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if run != nil || takeSentMessages != nil || entries.contains(where: \.mayHoldBlanks) || !wasSealing {
             checkSeals(entries, hasReplies: run != nil, wasSealing: wasSealing)
         }
+        if seals.hasMisfit, refusesProgram(isCaughtUp: !calls.isEmpty) {
+            for (_, call) in calls { call.fail(.stoppedBeforeApplying) }
+            return
+        }
         if through.index.rawValue % StateDigest.spacing == 0 { digester.digest(in: self) }
         if settings.environment.applyObserver != nil { showToObserver(entries) }
         if delayedAnswers != nil || isContinued && !calls.isEmpty {
@@ -619,6 +630,16 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         if sessions.hasLargeReplies { sessions.limitReplies(in: self) }
     }
 
+    /// Stops the node for shapes that its program does not fit, once it has caught up and could serve.
+    @discardableResult
+    private func refusesProgram(isCaughtUp: Bool = false) -> Bool {
+        guard failure == nil, hasStarted, !isInstalling, isCaughtUp || gate.isOpen,
+            let refusal = seals.refusalOfProgram()
+        else { return false }
+        fail(refusal)
+        return true
+    }
+
     private func checkSeals(_ entries: [EntryBatch], hasReplies: Bool, wasSealing: Bool) {
         seals.add(replies: hasReplies ? sessions.replyHashes : [], messages: takeSentMessages?(&machine) ?? [])
         if !wasSealing {
@@ -630,7 +651,6 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             seals.forget(through: raise?.id.index ?? lastApplied)
         }
         if seals.readNotes(in: entries, of: self) { digester.digest(isUrgent: true, in: self) }
-        if let misfit = seals.misfit { fail(misfit) }
         seals.report(to: node)
         if seals.copyThrough > 0 { replayChecker?.noteWriteStop(through: seals.copyThrough) }
     }
@@ -683,6 +703,8 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 for call in calls where !node.post(.client(.read(call, .local))) {
                     call.fail(RaftError(.stopped, "the node has stopped"))
                 }
+            } else if seals.hasMisfit {
+                later.append((index, calls))
             } else if index <= lastApplied, !gate.isOutvoted {
                 WakeupBatch.begin()
                 for call in calls where call.claim() {
@@ -792,7 +814,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
                 try restore(manifest, from: store)
                 return manifest.last
             } catch {
-                if let misfit = seals.misfit { throw misfit }
+                if let refusal = seals.refusalOfProgram() { throw refusal }
                 failures.append(error)
                 start.findings.withLock {
                     $0.unusable.append(manifest.id)

@@ -166,7 +166,7 @@ package final class GroupServer<Engine: ServingEngine>: Sendable {
         guard let result else { throw RaftError(.stopped, "host \(host.id) has stopped") }
         try result.get()
         check.accept()
-        let shapeCheck = check.shapeCheck(hasData: hasData) { [failed] in failed.yield($0) }
+        let shapeCheck = check.shapeCheck { [failed] in failed.yield($0) }
         shapes.withLock { $0 = shapeCheck }
         let own = ReleaseResponse(outline: check.encoded).encoded
         let watch = MessageReaders(check.outline).map { ReleaseWatch($0, of: host, calls) }

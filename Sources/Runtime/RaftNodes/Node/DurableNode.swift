@@ -52,7 +52,7 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
                 let hasData = server.recovered.last != .zero
                 try check.run(on: server.storedReplicas(machine, checked), hasData: hasData, logger: logger)
                 withdraw = record(check, in: settings.directory)
-                checked.environment.shapes = check.shapeCheck(hasData: hasData)
+                checked.environment.shapes = check.shapeCheck()
                 checked.environment.messageReaders = MessageReaders(check.outline)
             }
             checked.environment.secretNumber = settings.system.randomNumber

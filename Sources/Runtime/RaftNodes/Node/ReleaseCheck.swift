@@ -82,14 +82,14 @@ package struct ReleaseCheck: Sendable {
 
     /// Returns the check of what the replicas find in their snapshots and logs.
     ///
-    /// - Parameter onMisfit: hears that the program must end.
-    package func shapeCheck(hasData: Bool, onMisfit: @escaping @Sendable (RaftError) -> Void = { _ in }) -> ShapeCheck {
-        ShapeCheck(outline, isNewDirectory: earlier == nil || !hasData) { [file = settings.releaseFile, warn] misfit in
-            // The next start must compare again, and a corrected program need not fit this one.
+    /// - Parameter onRefusal: hears that the program must end.
+    package func shapeCheck(onRefusal: @escaping @Sendable (RaftError) -> Void = { _ in }) -> ShapeCheck {
+        ShapeCheck(outline) { [file = settings.releaseFile, warn] misfit in
+            // A corrected program need not fit this one.
             do throws(RaftError) { try file.remove() } catch {
                 warn("remove \(file.path) before the next start: \(error.message)")
             }
-            onMisfit(misfit)
+            onRefusal(misfit)
         }
     }
 
@@ -106,7 +106,7 @@ package struct ReleaseCheck: Sendable {
     private func compareOutlines(hasData: Bool, hosts: [NodeID: [UInt8]]) throws(RaftError) {
         try judge(outline.flaws(after: earlier, hasData: hasData), "this program has a fault", remedy: "Correct it")
         let remedy = ReleaseOutline.remedyForChange
-        if let earlier, isNewProgram {
+        if let earlier, isNewProgram, hasData {
             let wasUnchecked = ReleaseOutline.hasDeferredChecks(earlier)
             let other = wasUnchecked ? "an earlier one" : "the last one"
             let state =

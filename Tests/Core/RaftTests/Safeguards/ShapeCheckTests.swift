@@ -3,15 +3,15 @@ import Testing
 
 @testable import Raft
 
-@Suite("A program on a new directory")
+@Suite("A program and the types that its cluster has recorded")
 struct ShapeCheckTests {
     private enum Status: Int, Codable { case open, paid }
     private enum Inserted: Int, Codable { case draft, open, paid }
     private enum Appended: Int, Codable { case open, paid, draft }
 
-    private func build(_ status: Any.Type, isNew: Bool = true, accepts: Bool = false) -> SealLab.Build {
+    private func build(_ status: Any.Type, accepts: Bool = false) -> SealLab.Build {
         let outline = ReleaseOutline(version: 0, build: "", start: .init()) { $0.add(status, as: "the state") }
-        return SealLab.Build(acceptsChangedReplay: accepts, shapes: ShapeCheck(outline, isNewDirectory: isNew) { _ in })
+        return SealLab.Build(acceptsChangedReplay: accepts, shapes: ShapeCheck(outline) { _ in })
     }
 
     private func cluster() throws -> SealLab {
@@ -47,6 +47,17 @@ struct ShapeCheckTests {
         #expect(try lab.allKeepLedger())
     }
 
+    @Test("Only the last shapes in the log count")
+    func replaced() throws {
+        let lab = try cluster()
+        for id: NodeID in [1, 2, 3] { lab.kill(id) }
+        for id: NodeID in [1, 2] { try lab.start(id, build(Inserted.self, accepts: true)) }
+        lab.pass(.seconds(10))
+        try lab.start(3, build(Inserted.self))
+        lab.pass(.seconds(3))
+        #expect(try lab.nodes[3]?.status.stopReason == nil && lab.allKeepLedger())
+    }
+
     @Test("Shapes are logged once, and those of an accepted change stop no earlier member")
     func rollout() throws {
         let lab = try cluster()
@@ -54,7 +65,7 @@ struct ShapeCheckTests {
         try lab.lead(2)
         lab.pass(.seconds(3))
         #expect(lab.leader?.status.last.index == before.next)
-        try lab.restart(3, build(Inserted.self, isNew: false))
+        try lab.restart(3, build(Inserted.self, accepts: true))
         lab.pass(.seconds(1))
         try lab.lead(3)
         lab.pass(.seconds(3))

@@ -63,7 +63,8 @@ package final class TypeShape: Sendable {
             case .structure where module == "Swift" || valueModules.contains(module):
                 // Of the structs of these modules, only those that cannot be coded hide closures or pointers.
                 let isCoded = type is any Decodable.Type || type is any Encodable.Type
-                guard isCoded || type is any StandardContainer.Type, type != AnyHashable.self else { return false }
+                guard isCoded || type == Character.self || type is any StandardContainer.Type, type != AnyHashable.self
+                else { return false }
                 if type is any Sequence.Type { waiting += contents(of: type).map(\.type) }
             case .structure:
                 let fields = TypeField.all(of: type)

@@ -1,20 +1,17 @@
-/// Compares a program on a new directory with the programs that have written the cluster's data.
+/// Compares a program with the last one that has led its cluster.
 ///
-/// Such a directory has no outline of an earlier program. So each leader logs the shapes of its stored types, unless they
-/// are the last ones in the log, and snapshots and backups carry these.
+/// A new or restored directory has no outline of an earlier program. So each leader logs the shapes of its stored types, unless
+/// they are the last ones in the log, and snapshots and backups carry these.
 package final class ShapeCheck: Sendable {
     /// What a leader with this program logs.
     let own: [UInt8]
-    fileprivate let isNewDirectory: Bool
+    fileprivate let onRefusal: @Sendable (RaftError) -> Void
     private let outline: ReleaseOutline
-    private let onMisfit: @Sendable (RaftError) -> Void
 
-    /// - Parameter isNewDirectory: false if the start has compared the program with one that has used this data.
-    package init(_ outline: ReleaseOutline, isNewDirectory: Bool, onMisfit: @escaping @Sendable (RaftError) -> Void) {
+    package init(_ outline: ReleaseOutline, onRefusal: @escaping @Sendable (RaftError) -> Void) {
         own = outline.encodedShapes
         self.outline = outline
-        self.isNewDirectory = isNewDirectory
-        self.onMisfit = onMisfit
+        self.onRefusal = onRefusal
     }
 
     fileprivate func misfit(with shapes: [UInt8], _ settings: Configuration) -> RaftError? {
@@ -24,7 +21,6 @@ package final class ShapeCheck: Sendable {
                 remedy: ReleaseOutline.remedyForChange, settings)
             return nil
         } catch {
-            onMisfit(error)
             return error
         }
     }
@@ -33,29 +29,29 @@ package final class ShapeCheck: Sendable {
 /// The last shapes that a replica has found in its snapshot or its log.
 struct RecordedShapes {
     private(set) var encoded: [UInt8] = []
+    /// Later shapes may still end it, because these may be of a release that was taken back.
     private(set) var misfit: RaftError?
-    /// Whether this program has shapes, and they are not the recorded ones.
-    private(set) var lacksOwn: Bool
     private let check: ShapeCheck?
-    /// False once this program's own were found. Later ones are of a rollout, whose program has compared itself with this one.
-    private var isComparing: Bool
+    private var isOwn = false
+    /// Whether this program's own were ever found. Later ones are of a rollout, whose program has compared itself with this one.
+    private var hasMetOwn = false
 
-    init(_ check: ShapeCheck?) {
-        self.check = check
-        lacksOwn = check != nil
-        isComparing = check?.isNewDirectory == true
-    }
+    init(_ check: ShapeCheck?) { self.check = check }
+
+    /// Whether this program should log its shapes when it leads.
+    var lacksOwn: Bool { check != nil && !isOwn && misfit == nil }
 
     mutating func note(_ shapes: ArraySlice<UInt8>, _ settings: Configuration) {
-        if let check, shapes == check.own[...] {
-            // The thousands of replicas of a host share these bytes.
-            encoded = check.own
-            lacksOwn = false
-            isComparing = false
-        } else {
-            encoded = Array(shapes)
-            lacksOwn = check != nil
-            if isComparing, misfit == nil, !shapes.isEmpty { misfit = check?.misfit(with: encoded, settings) }
-        }
+        isOwn = check?.own[...] == shapes
+        hasMetOwn = hasMetOwn || isOwn
+        // The thousands of replicas of a host share their own.
+        encoded = isOwn ? check?.own ?? [] : Array(shapes)
+        misfit = hasMetOwn || shapes.isEmpty ? nil : check?.misfit(with: encoded, settings)
+    }
+
+    /// Returns the misfit, and tells the process. Call it once no later shapes are to be expected.
+    func refusal() -> RaftError? {
+        if let misfit { check?.onRefusal(misfit) }
+        return misfit
     }
 }

@@ -97,14 +97,12 @@ extension LeaderRules {
 
     /// Whether no other member may have this leader's answers, once it has stopped.
     ///
-    /// The last member of a rollout with a declared change cannot wait to learn that: the others would accept a state that
-    /// contradicts it.
+    /// In a rollout with a declared change it cannot rely on the other members of its build, which may be stopping too. The new
+    /// ones would then accept a state that contradicts it.
     func mayHoldOnlyState(_ state: borrowing NodeState) -> Bool {
         guard state.settings.sealsAnswers, state.snapshots.isEnabled else { return false }
         guard differingMembers(state).isEmpty else { return true }
-        let voters = progress.filter { !$0.isWitness && state.membership.current?.isVoter($0.peer) == true }
-        return voters.contains(where: \.facts.state.declaresChange)
-            && !voters.contains { $0.facts.state.build == state.build && isInContact($0.peer, state) }
+        return progress.contains { $0.facts.state.declaresChange && $0.facts.state.build != state.build }
     }
 
     /// Whether a handover still waits for the seal of this leader's last answers. A leader that cannot apply them in half of the

@@ -25,8 +25,8 @@ final class SealChecker {
     }
 
     var copyThrough: LogIndex { ledger.copyThrough }
-    /// Why this program must not read the cluster's data; nil if nothing speaks against it.
-    var misfit: RaftError? { shapes.misfit }
+    /// Whether this program does not fit the last shapes so far.
+    var hasMisfit: Bool { shapes.misfit != nil }
 
     private var standing: SealStanding {
         SealStanding(
@@ -66,10 +66,10 @@ final class SealChecker {
     }
 
     /// Call it before the state of a snapshot is read.
-    func checkShapes(in front: SnapshotFront, _ settings: Configuration) throws(RaftError) {
-        shapes.note(front.shapes[...], settings)
-        if let misfit { throw misfit }
-    }
+    func noteShapes(in front: SnapshotFront, _ settings: Configuration) { shapes.note(front.shapes[...], settings) }
+
+    /// See ``RecordedShapes/refusal()``.
+    func refusalOfProgram() -> RaftError? { shapes.refusal() }
 
     func encoded(through last: LogIndex, hasMessages: Bool) -> [UInt8] {
         ledger.encoded(through: last, mayOmitParts: isChecking && hasMessages)

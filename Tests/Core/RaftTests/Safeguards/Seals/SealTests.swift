@@ -211,13 +211,14 @@ struct SealTests {
         #expect(same.closed.count == count)
     }
 
-    @Test("The last member of such a rollout keeps an answer that it gives just before its stop")
-    func lastAnswerOfRollout() throws {
+    @Test("An earlier leader in such a rollout keeps an answer that it gives just before its stop", arguments: [1, 2])
+    func lastAnswerOfRollout(earlierCount: Int) throws {
         let changed = Build(name: "changed", position: 1, acceptsChangedReplay: true)
-        let lab = try SealLab([usual, changed, changed])
+        let lab = try SealLab([usual, earlierCount == 2 ? usual : changed, changed])
         lab.pass(.seconds(1))
         try lab.claim()
         try lab.stop(1)
+        try lab.restart(2, changed)
         try lab.start(1, changed)
         lab.pass(.seconds(10))
         #expect(try lab.ledger.count == 1 && lab.allKeepLedger())
