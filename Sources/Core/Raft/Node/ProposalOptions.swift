@@ -15,6 +15,8 @@ public struct ProposalOptions: Sendable {
         case returnable = 1
         /// Not at all: the service or an operator depends on it, and there are few of them.
         case urgent = 2
+        /// Not at all, because no caller would hear of its refusal. It takes the ordinary ones before it along.
+        case unanswered = 3
     }
 
     /// How long the caller waits; nil for as long as it takes. Not above zero: nothing is proposed.

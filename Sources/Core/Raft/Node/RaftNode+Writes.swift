@@ -6,7 +6,7 @@ extension RaftNode {
     ///   had no effect. If this node turns out not to be the leader, the command may be dropped without an error.
     public func submit(_ command: Machine.Command) throws(RaftError) {
         let refusal = Locked<RaftError?>(nil)
-        propose(command, options: ProposalOptions().fenced(for: mailbox)) { result in
+        propose(command, options: ProposalOptions().taking(.unanswered).fenced(for: mailbox)) { result in
             if case .failure(let error) = result { refusal.withLock { $0 = error } }
         }
         if let error = refusal.withLock({ $0 }) { throw error }

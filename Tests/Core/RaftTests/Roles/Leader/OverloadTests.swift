@@ -172,6 +172,17 @@ struct OverloadTests {
         #expect(countAtBarrier.withLock { $0 } == 1001)
     }
 
+    @Test("A submitted command enters the log at once, after the proposals before it, and so survives a handover")
+    func submitted() throws {
+        let cluster = try SlowCluster()
+        let numbers = (0..<500).map { _ in cluster.call(options: ProposalOptions()) }
+        try cluster.nodes[0].submit(SlowCluster.Step(number: 0))
+        cluster.pass(.ms(10))
+        cluster.nodes[0].offer(.admin(.transfer(to: 2, PendingCompletion { _ in })), PendingCall())
+        cluster.pass(.seconds(2))
+        #expect(cluster.applied == numbers + [0])
+    }
+
     @Test("Held proposals fail without an effect when the leadership moves")
     func handover() throws {
         let cluster = try SlowCluster()

@@ -73,6 +73,8 @@ struct HeldProposals: Sendable {
         return next
     }
 
+    mutating func takeOrdinary() -> Proposal? { ordinary.popFirst().map { taken($0).proposal } }
+
     mutating func takeAll() -> [PendingCall] {
         defer { self = HeldProposals() }
         return ordinary.map(\.proposal.call) + returnable.map(\.proposal.call)

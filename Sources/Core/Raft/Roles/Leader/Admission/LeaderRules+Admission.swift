@@ -7,7 +7,7 @@
 public enum Overload: Hashable, Sendable, CustomStringConvertible {
     /// The state machine: commands arrive faster than it applies them.
     case apply
-    /// The disks or the network: ``Configuration/maximumUncommittedBytes`` is reached.
+    /// The disks or the network: commits are slow, or ``Configuration/maximumUncommittedBytes`` is reached.
     case replication
 
     /// A sentence for people.
@@ -40,6 +40,10 @@ extension LeaderRules {
 
     @inline(never)
     private mutating func hold(_ proposal: Proposal, _ state: borrowing NodeState, _ effects: inout Effects) -> Bool {
+        if proposal.turn == .unanswered {
+            while let earlier = admission.held.takeOrdinary() { propose(earlier, hasWaited: true, state, &effects) }
+            return false
+        }
         let isBarrier = proposal.kind == .blank && !proposal.isNote
         guard proposal.waitsForTurn || isBarrier && admission.held.hasOrdinary else { return false }
         let finishingTime = ApplyBacklog.workTime * 2.5 + admission.backlog.commitTime * 3
@@ -50,9 +54,16 @@ extension LeaderRules {
     }
 
     private mutating func giveBack(_ calls: [PendingCall], _ state: borrowing NodeState, _ effects: inout Effects) {
-        admission.overload = (.apply, state.now)
-        let text = "commands arrive faster than node \(state.me) applies them; try again soon"
-        effects.add(.fail(calls, RaftError(.overloaded, text)))
+        let cause = causeOfWaiting(state)
+        admission.overload = (cause, state.now)
+        let text = "commands arrive faster than node \(state.me) \(cause == .apply ? "applies" : "commits") them"
+        effects.add(.fail(calls, RaftError(.overloaded, "\(text); try again soon")))
+    }
+
+    /// The state machine is not to blame while it waits for slow commits.
+    private func causeOfWaiting(_ state: borrowing NodeState) -> Overload {
+        admission.backlog.commitTime > ApplyBacklog.stallTime && state.applyOrdered <= state.lastApplied
+            ? .replication : .apply
     }
 
     /// Called at the end of each step while proposals are held, before the admitted ones are appended.
@@ -78,7 +89,7 @@ extension LeaderRules {
         }
         if !expired.isEmpty { giveBack(expired, state, &effects) }
         if let since = admission.held.oldest, state.now - since > ApplyBacklog.workTime {
-            admission.overload = (.apply, state.now)
+            admission.overload = (causeOfWaiting(state), state.now)
         }
     }
 
