@@ -51,9 +51,9 @@ struct ShapeCheckTests {
     func replaced() throws {
         let lab = try cluster()
         for id: NodeID in [1, 2, 3] { lab.kill(id) }
-        for id: NodeID in [1, 2] { try lab.start(id, build(Inserted.self, accepts: true)) }
+        for id: NodeID in [1, 2, 3] { try lab.start(id, build(Inserted.self, accepts: true)) }
         lab.pass(.seconds(10))
-        try lab.start(3, build(Inserted.self))
+        try lab.restart(3, build(Inserted.self))
         lab.pass(.seconds(3))
         #expect(try lab.nodes[3]?.status.stopReason == nil && lab.allKeepLedger())
     }
