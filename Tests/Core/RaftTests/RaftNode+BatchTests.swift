@@ -38,7 +38,11 @@ struct RaftNodeBatchTests {
             }
         }
         try await node.barrier()
-        #expect(try await node.read { $0.applied } == (1...10_000).filter { $0 % 10 != 0 })
+        // The leader drops cancelled commands that it has held while the state machine was blocked.
+        let applied = try await node.read { $0.applied }
+        let answered = results.compactMap { try? $0.get() }
+        #expect(applied.starts(with: answered) && applied.count > answered.count)
+        #expect(zip(applied, applied.dropFirst()).allSatisfy(<) && !applied.contains { $0 % 10 == 0 })
         await node.stop()
     }
 }

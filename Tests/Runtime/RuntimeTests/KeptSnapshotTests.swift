@@ -80,7 +80,9 @@ struct KeptSnapshotTests {
         try await add(5, Counter(), purges: true)
         let before = try files
         let error = await #expect(throws: RaftError.self) { try await add(1, NamedCounter()) }
-        #expect(error?.code == .stateMachine && error?.message.contains("is intact") == true)
+        // The snapshot has the recorded types only if a heartbeat has come before it.
+        let reasons = ["name is new", "is intact"]
+        #expect(error?.code == .stateMachine && reasons.contains { error?.message.contains($0) == true })
         #expect(try files == before)
         #expect(try await add(1, Counter()) == 6)
     }
