@@ -183,8 +183,9 @@ extension LeaderRules {
             streak.noteCommit(now: state.now)
         }
         if sealing.noted != nil { settleNotes(&state, &effects) }
-        admission.backlog.note(state)
+        admission.applies.note(commitTime: admission.commits.commitTime, state)
         state.orderApply(&effects) { proposals.take(through: $0) }
+        admission.commits.note(byteCount: proposals.byteCount, state)
         releaseReads(configuration, &state, &effects)
         if !state.membership.isComplete || !membershipWork.isEmpty || !state.isVoter {
             advanceMembership(&state, &effects)

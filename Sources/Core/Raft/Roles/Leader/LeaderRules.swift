@@ -113,6 +113,7 @@ struct LeaderRules: RoleRules {
     }
 
     var uncommittedBytes: Int { proposals.byteCount + admission.held.byteCount }
+    var admittedBytes: Int { proposals.byteCount + gatheredBytes }
     private var waitingBytes: Int { uncommittedBytes + gatheredBytes }
 
     func violation(_ state: borrowing NodeState) -> String? {
@@ -178,11 +179,11 @@ struct LeaderRules: RoleRules {
         } else if case let limit = min(state.settings.maximumUncommittedBytes, state.allowedUncommittedBytes),
             waitingBytes + bytes > limit, !hasWaited,
             // Commands that wait for their turn must not keep out those that need none.
-            case let ahead = proposal.waitsForTurn ? waitingBytes : proposals.byteCount + gatheredBytes,
+            case let ahead = proposal.waitsForTurn ? waitingBytes : admittedBytes,
             ahead + bytes > limit, ahead > 0
         {
             state.settings.reached(.overloaded)
-            admission.overload = (admission.held.isEmpty ? .replication : .apply, state.now)
+            admission.overload = (admission.held.isEmpty ? .replication : causeOfWaiting(state), state.now)
             let setting =
                 limit < state.settings.maximumUncommittedBytes
                 ? "this group's part of the host's maximumMemoryBytes" : "maximumUncommittedBytes"

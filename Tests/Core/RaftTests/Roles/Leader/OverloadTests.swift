@@ -41,16 +41,19 @@ private final class SlowCluster: @unchecked Sendable {
     /// At the leader, in order.
     private(set) var applied: [Int] = []
     private(set) var results: [Int: Result<Int, RaftError>] = [:]
+    /// The time for a command.
+    var price = Duration.ms(1)
     private var lastNumber = 0
 
-    init() throws {
+    init(price: Duration = .ms(1)) throws {
+        self.price = price
         worker = Worker(loop)
         let members = try ClusterConfiguration(voters: [1, 2, 3].map { .init(id: $0, address: "local:\($0)") })
         for id: NodeID in [1, 2, 3] {
             let machine = Steps { [unowned self] number in
                 guard id == 1 else { return }
                 applied.append(number)
-                loop.advance(.ms(1))
+                loop.advance(self.price)
             }
             let node = try RaftNode(
                 configuration: Configuration(id: id), machine: machine,
@@ -144,6 +147,25 @@ struct OverloadTests {
         let unknown = cluster.results.filter { $0.value.failure?.outcome == .unknown }
         #expect(unknown.count < cluster.results.count / 10)
         #expect(cluster.applied.allSatisfy { cluster.results[$0]?.failure?.outcome != .nothingHappened })
+    }
+
+    @Test("A burst of slow commands after fast ones is not admitted whole")
+    func slowAfterFast() throws {
+        let cluster = try SlowCluster(price: .zero)
+        cluster.price = .ms(1)
+        for _ in 0..<4000 { cluster.call(timeout: .ms(250)) }
+        cluster.pass(.ms(600))
+        let late = cluster.call(timeout: .ms(100))
+        cluster.pass(.seconds(5))
+        #expect(cluster.applied.count < 600 && cluster.results[late]?.failure == nil)
+    }
+
+    @Test("A burst of fast commands enters the log within a few commits")
+    func fastBurst() throws {
+        let cluster = try SlowCluster(price: .zero)
+        for _ in 0..<20_000 { cluster.call() }
+        cluster.pass(.ms(50))
+        #expect(cluster.successCount == 20_000)
     }
 
     @Test("Patient callers at two nodes and beside proposals all succeed once")

@@ -1,6 +1,6 @@
 internal import DequeModule
 
-/// The proposals that wait at a leader until its ``ApplyBacklog`` has room. Pure.
+/// The proposals that wait at a leader until its backlog has room. Pure.
 ///
 /// Those that can wait at their senders have a queue of their own, and the two queues take turns. A proposal is given back for
 /// the time that it has waited, never for an estimate, and early enough for its caller to learn that nothing has happened.
@@ -12,47 +12,71 @@ struct HeldProposals: Sendable {
         let expiry: Instant?
     }
 
-    /// How long a ``ProposalOptions/Turn/returnable`` one stays. It bridges the time until its sender sends more.
-    static let returnTime = Duration.milliseconds(200)
+    private struct Queue: Sendable {
+        private(set) var held: Deque<Held> = []
+        private(set) var byteCount = 0
+
+        /// Returns false if the first one has waited for longer than this one may.
+        mutating func add(_ proposal: Proposal, for stay: Duration?, now: Instant) -> Bool {
+            if let stay, let first = held.first, now - first.since > stay { return false }
+            held.append(Held(proposal: proposal, since: now, expiry: stay.map { now + $0 }))
+            byteCount += proposal.byteCount
+            return true
+        }
+
+        mutating func takeExpired(now: Instant) -> Proposal? {
+            guard let first = held.first, first.proposal.isAbandoned || first.expiry.map({ $0 <= now }) == true
+            else { return nil }
+            return take()
+        }
+
+        /// - Parameter maximumCount: a batch with more commands is divided.
+        mutating func take(maximumCount: Int = .max) -> Proposal? {
+            guard let first = held.popFirst() else { return nil }
+            var next = first.proposal
+            if next.ends != nil, next.entryCount > maximumCount {
+                let singles = next.split()
+                held.prepend(
+                    contentsOf: singles.dropFirst().map { Held(proposal: $0, since: first.since, expiry: first.expiry) }
+                )
+                next = singles[0]
+            }
+            byteCount -= next.byteCount
+            return next
+        }
+    }
+
+    /// How long a ``ProposalOptions/Turn/returnable`` one stays, beyond two commits. It bridges the time until its sender sends
+    /// more.
+    private static let returnTime = Duration.milliseconds(200)
     /// How far one queue may be ahead of the other, in commands.
     private static let maximumLead = 256
 
-    private var ordinary: Deque<Held> = []
-    private var returnable: Deque<Held> = []
+    private var ordinary = Queue()
+    private var returnable = Queue()
     /// How many more ordinary commands were taken than returnable ones.
     private var lead = 0
-    private(set) var byteCount = 0
 
-    var isEmpty: Bool { ordinary.isEmpty && returnable.isEmpty }
-    var hasOrdinary: Bool { !ordinary.isEmpty }
-    var nextExpiry: Instant? { earliest(ordinary.first?.expiry, returnable.first?.expiry) }
-    var oldest: Instant? { earliest(ordinary.first?.since, returnable.first?.since) }
-    var nextPatience: Duration? { (isTurnOfReturnable ? returnable.first : ordinary.first)?.proposal.patience }
-    private var isTurnOfReturnable: Bool { ordinary.isEmpty || !returnable.isEmpty && lead > 0 }
+    var byteCount: Int { ordinary.byteCount + returnable.byteCount }
+    var isEmpty: Bool { ordinary.held.isEmpty && returnable.held.isEmpty }
+    var hasOrdinary: Bool { !ordinary.held.isEmpty }
+    var nextExpiry: Instant? { earliest(ordinary.held.first?.expiry, returnable.held.first?.expiry) }
+    var oldest: Instant? { earliest(ordinary.held.first?.since, returnable.held.first?.since) }
+    var nextPatience: Duration? { (isTurnOfReturnable ? returnable : ordinary).held.first?.proposal.patience }
+    private var isTurnOfReturnable: Bool { ordinary.held.isEmpty || !returnable.held.isEmpty && lead > 0 }
 
     /// Returns false if those before it have waited for longer than its caller will.
-    ///
-    /// - Parameter finishingTime: how long an admitted command takes.
-    mutating func add(_ proposal: Proposal, finishingTime: Duration, now: Instant) -> Bool {
-        let isReturnable = proposal.turn == .returnable
-        var stay = proposal.patience.map { max($0 / 3, $0 - finishingTime) }
-        if isReturnable { stay = min(stay ?? Self.returnTime, Self.returnTime) }
-        if let stay, let first = isReturnable ? returnable.first : ordinary.first, now - first.since > stay {
-            return false
-        }
-        let held = Held(proposal: proposal, since: now, expiry: stay.map { now + $0 })
-        if isReturnable { returnable.append(held) } else { ordinary.append(held) }
-        byteCount += proposal.byteCount
-        return true
+    mutating func add(_ proposal: Proposal, commitTime: Duration, now: Instant) -> Bool {
+        let finishingTime = AdmissionWork.workTime * 2.5 + commitTime * 3
+        let stay = proposal.patience.map { max($0 / 3, $0 - finishingTime) }
+        guard proposal.turn == .returnable else { return ordinary.add(proposal, for: stay, now: now) }
+        let longest = Self.returnTime + commitTime * 2
+        return returnable.add(proposal, for: min(stay ?? longest, longest), now: now)
     }
 
     /// Removes a proposal whose time is over, or whose caller has left.
     mutating func takeExpired(now: Instant) -> Proposal? {
-        func isOver(_ held: Held?) -> Bool {
-            held.map { $0.proposal.isAbandoned || $0.expiry.map { $0 <= now } == true } ?? false
-        }
-        if isOver(ordinary.first) { return taken(ordinary.removeFirst()).proposal }
-        return isOver(returnable.first) ? taken(returnable.removeFirst()).proposal : nil
+        ordinary.takeExpired(now: now) ?? returnable.takeExpired(now: now)
     }
 
     /// Removes the proposal whose turn it is.
@@ -60,28 +84,17 @@ struct HeldProposals: Sendable {
     /// - Parameter maximumCount: a batch with more commands is divided.
     mutating func takeNext(maximumCount: Int) -> Proposal? {
         let isReturnable = isTurnOfReturnable
-        guard let first = isReturnable ? returnable.popFirst() : ordinary.popFirst() else { return nil }
-        var next = taken(first).proposal
-        if next.ends != nil, next.entryCount > maximumCount {
-            let singles = next.split()
-            let rest = singles.dropFirst().map { Held(proposal: $0, since: first.since, expiry: first.expiry) }
-            if isReturnable { returnable.prepend(contentsOf: rest) } else { ordinary.prepend(contentsOf: rest) }
-            byteCount += rest.reduce(0) { $0 + $1.proposal.byteCount }
-            next = singles[0]
-        }
+        let next =
+            isReturnable ? returnable.take(maximumCount: maximumCount) : ordinary.take(maximumCount: maximumCount)
+        guard let next else { return nil }
         lead = min(max(lead + (isReturnable ? -1 : 1) * next.entryCount, -Self.maximumLead), Self.maximumLead)
         return next
     }
 
-    mutating func takeOrdinary() -> Proposal? { ordinary.popFirst().map { taken($0).proposal } }
+    mutating func takeOrdinary() -> Proposal? { ordinary.take() }
 
     mutating func takeAll() -> [PendingCall] {
         defer { self = HeldProposals() }
-        return ordinary.map(\.proposal.call) + returnable.map(\.proposal.call)
-    }
-
-    private mutating func taken(_ held: Held) -> Held {
-        byteCount -= held.proposal.byteCount
-        return held
+        return ordinary.held.map(\.proposal.call) + returnable.held.map(\.proposal.call)
     }
 }
