@@ -68,9 +68,11 @@ package final class Lane: Sendable {
         let name: String
         let bytes: [UInt8]
         let begun: Duration
+        fileprivate let maximumBatchCount: Int
         fileprivate var caller: Caller?
 
-        init(name: String = "", _ bytes: [UInt8], begun: Duration) {
+        init(name: String = "", _ bytes: [UInt8], begun: Duration, maximumBatchCount: Int = .max) {
+            self.maximumBatchCount = maximumBatchCount
             self.name = name
             self.bytes = bytes
             self.begun = begun
@@ -124,6 +126,7 @@ package final class Lane: Sendable {
     private func add(_ call: Call, of caller: Caller, _ timeout: Duration, to rules: inout Rules) -> Rules.Departure? {
         call.caller = caller
         let byteCount = call.bytes.count + call.name.utf8.count + kind.overheadBytes
+        rules.maximumBatchCount = call.maximumBatchCount
         return rules.add(call, byteCount: byteCount, deadline: call.begun + timeout, now: call.begun)
     }
 

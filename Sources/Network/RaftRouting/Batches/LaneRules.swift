@@ -72,6 +72,8 @@ struct LaneRules<Call: Sendable> {
 
     /// That of the last connection.
     var roundTrip = Duration.zero
+    /// Lower in an overload.
+    var maximumBatchCount = Int.max
     private let pace: Pace
     private let attemptTimeout: Duration?
     private var waiting: [Waiting] = []
@@ -132,7 +134,8 @@ struct LaneRules<Call: Sendable> {
         }
         gathering?.awaitedCount -= 1
         if let gathering, gathering.awaitedCount == 0 { removeBatch(gathering.number) }
-        let isFull = waitingCount >= ClientMethods.maximumBatchCount || waitingBytes >= fullBytes
+        let isFull =
+            waitingCount >= min(maximumBatchCount, ClientMethods.maximumBatchCount) || waitingBytes >= fullBytes
         return sendsAtOnce || isFull ? depart(now) : nil
     }
 

@@ -38,14 +38,15 @@ extension CallRouter {
     ///   - needsLeader: whether the leader serves the call with fewer messages than other nodes, or alone.
     ///   - first: the node to ask first; nil for the best one.
     ///   - trace: the span of this call, if the caller has begun one.
+    ///   - turn: set for a program's command, which waits for another turn if the cluster is overloaded.
     package func call<Response>(
         _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool = true,
-        first: String? = nil, trace: TraceContext? = nil, _ timeout: Duration?,
+        first: String? = nil, trace: TraceContext? = nil, turn: WriteGate.Turn? = nil, _ timeout: Duration?,
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
         try await call(
             method, request, isRead: isRead, in: session, needsLeader: needsLeader, first: first, after: nil,
-            traced: trace.map { CallerSpan($0) } ?? beginSpan(method), timeout, decode: decode)
+            traced: trace.map { CallerSpan($0) } ?? beginSpan(method), turn: turn, timeout, decode: decode)
     }
 
     /// - Parameters:
@@ -53,14 +54,15 @@ extension CallRouter {
     ///   - span: the span of this call, which ends with it; nil if it is not traced.
     package func call<Response>(
         _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest? = nil, needsLeader: Bool,
-        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, _ timeout: Duration?,
+        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, turn: WriteGate.Turn? = nil,
+        _ timeout: Duration?,
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
         var response: Response?
         do throws(RaftClientError) {
             try await exchange(
                 method, request, isRead: isRead, in: session, needsLeader: needsLeader, first: first, after: failed,
-                traced: span, timeout
+                traced: span, turn: turn, timeout
             ) { bytes throws(RPCStatus) in response = try Self.read(bytes, decode) }
             guard let response else { throw RaftClientError(.unavailable, "the call has ended without an answer") }
             span?.end(failure: nil)
@@ -75,7 +77,8 @@ extension CallRouter {
     /// every type of answer.
     private func exchange(
         _ method: Method, _ request: [UInt8], isRead: Bool, in session: SessionRequest?, needsLeader: Bool,
-        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, _ timeout: Duration?,
+        first: String?, after failed: FailedAttempt?, traced span: (any CallSpan)?, turn: WriteGate.Turn?,
+        _ timeout: Duration?,
         take: (_ answer: [UInt8]) throws(RPCStatus) -> Void
     ) async throws(RaftClientError) {
         let isExactlyOnce = session != nil
@@ -129,7 +132,11 @@ extension CallRouter {
                 let status = made.status
                 if isExactlyOnce, !made.isOverdue, CallPolicy.mayHaveHappened(status) { mayHaveHappened = true }
                 if let session, CallPolicy.endsSession(status) { sessions?.forget(session.session) }
+                let refused = status.detail?.kind == .overloaded ? turn : nil
+                if let refused { gate.noteRefusal(of: refused) }
                 try await finder.failed(status, at: made.endpoint, isRead: isRead, isExactlyOnce: isExactlyOnce)
+                // At the deadline, the finder reports the refusal itself.
+                if let refused, clock.now < deadline { try await gate.enter(refused, wasRefused: true) }
             }
         } catch {
             if let bytes = open?.lateAnswer, (try? take(bytes)) != nil { return }

@@ -16,13 +16,15 @@ extension CallRouter {
         try await result(of: Lane.Call(request, begun: begun), in: lane, timeout)
     }
 
-    func result(of call: Lane.Call, in lane: Lane, _ timeout: Duration?) async throws(RaftClientError) -> [UInt8] {
+    func result(of call: Lane.Call, in lane: Lane, turn: WriteGate.Turn? = nil, _ timeout: Duration?)
+        async throws(RaftClientError) -> [UInt8]
+    {
         let timeout = withinBudget(timeout?.bounded ?? options.timeout)
         switch await lane.outcome(of: call, timeout: timeout, of: self) {
         case .answered(let result): return result
-        case .alone: return try await resultAlone(of: call, lane.kind, timeout)
+        case .alone: return try await resultAlone(of: call, lane.kind, turn: turn, timeout)
         case .failed(let attempt, let number):
-            return try await result(of: call, lane.kind, after: attempt, in: number, timeout)
+            return try await result(of: call, lane.kind, after: attempt, in: number, turn: turn, timeout)
         case .cancelled(let wasSent):
             guard wasSent, !lane.kind.isRead else {
                 throw RaftClientError(.cancelled, "the calling task was cancelled")
@@ -36,29 +38,29 @@ extension CallRouter {
 
     private func result(
         of call: Lane.Call, _ kind: LaneKind, after attempt: FailedAttempt, in number: SessionRequest?,
-        _ timeout: Duration
+        turn: WriteGate.Turn?, _ timeout: Duration
     ) async throws(RaftClientError) -> [UInt8] {
         do throws(RaftClientError) {
             defer { if let number { sessions?.answered(number) } }
             return try await self.call(
                 kind.method, kind.request(for: call, in: number), isRead: kind.isRead, in: number,
-                needsLeader: kind.needsLeader, first: nil, after: attempt, traced: nil, timeout
+                needsLeader: kind.needsLeader, first: nil, after: attempt, traced: nil, turn: turn, timeout
             ) { bytes throws(RPCStatus) in try kind.result(in: bytes) }
         } catch {
             // With this error, no attempt has had an effect.
             guard number != nil, error.code == .sessionExpired else { throw error }
         }
-        return try await resultAlone(of: call, kind, timeout)
+        return try await resultAlone(of: call, kind, turn: turn, timeout)
     }
 
-    private func resultAlone(of call: Lane.Call, _ kind: LaneKind, _ timeout: Duration)
+    private func resultAlone(of call: Lane.Call, _ kind: LaneKind, turn: WriteGate.Turn?, _ timeout: Duration)
         async throws(RaftClientError) -> [UInt8]
     {
         func decode(_ bytes: [UInt8]) throws(RPCStatus) -> [UInt8] { try kind.result(in: bytes) }
 
         let left = max(call.begun + timeout - clock.now, .zero)
         guard kind.isRead else {
-            return try await write(kind.method, left, { kind.request(for: call, in: $0) }, decode: decode)
+            return try await write(kind.method, left, turn: turn, { kind.request(for: call, in: $0) }, decode: decode)
         }
         return try await self.call(
             kind.method, kind.request(for: call, in: nil), isRead: true, needsLeader: kind.needsLeader,

@@ -9,10 +9,7 @@ extension CallRouter {
     package func write(command: [UInt8], timeout: Duration?, trace: TraceContext? = nil)
         async throws(RaftClientError) -> [UInt8]
     {
-        guard batchesCommands, trace == nil else {
-            return try await writeAlone(command, wantsID: false, timeout: timeout, trace: trace).output
-        }
-        return try await result(of: Lane.Call(command, begun: clock.now), in: lanes.commands, timeout)
+        try await result(of: command, in: lanes.commands, timeout: timeout, trace: trace)
     }
 
     /// Also returns the id of the entry that has applied the command.
@@ -20,14 +17,10 @@ extension CallRouter {
         async throws(RaftClientError) -> (output: [UInt8], id: LogID)
     {
         let response: ProposeResponse
-        if batchesCommands, trace == nil {
-            let bytes = try await result(of: Lane.Call(command, begun: clock.now), in: lanes.commandsWithIDs, timeout)
-            do throws(RPCStatus) { response = try ProposeResponse(decoding: bytes) } catch {
-                throw RaftClientError(
-                    .outcomeUnknown, "the command was applied, but the answer cannot be read: \(error.message)")
-            }
-        } else {
-            response = try await writeAlone(command, wantsID: true, timeout: timeout, trace: trace)
+        let bytes = try await result(of: command, in: lanes.commandsWithIDs, timeout: timeout, trace: trace)
+        do throws(RPCStatus) { response = try ProposeResponse(decoding: bytes) } catch {
+            throw RaftClientError(
+                .outcomeUnknown, "the command was applied, but the answer cannot be read: \(error.message)")
         }
         guard let id = response.id else {
             throw RaftClientError(
@@ -38,16 +31,38 @@ extension CallRouter {
         return (response.output, id)
     }
 
-    private var batchesCommands: Bool { sessions != nil && !options.forwardsWrites }
-
-    private func writeAlone(_ command: [UInt8], wantsID: Bool, timeout: Duration?, trace: TraceContext?)
-        async throws(RaftClientError) -> ProposeResponse
+    /// Sends a command when its turn has come.
+    private func result(of command: [UInt8], in lane: Lane, timeout: Duration?, trace: TraceContext?)
+        async throws(RaftClientError) -> [UInt8]
     {
-        try await write(ClientMethods.propose, timeout, trace: trace) {
-            ProposeRequest(command: command, session: $0, forwards: options.forwardsWrites, wantsID: wantsID).encoded()
-        } decode: { bytes throws(RPCStatus) in
-            try ProposeResponse(decoding: bytes)
+        let begun = clock.now
+        let timeout = timeout?.bounded ?? options.timeout
+        let turn = WriteGate.Turn(size: command.count, timeout: timeout, deadline: begun + timeout)
+        var isAnswered = false
+        defer { gate.leave(turn, isAnswered: isAnswered) }
+        let batchCount: Int
+        do { batchCount = try await gate.enter(turn) } catch {
+            guard error.code == .unavailable else { throw error }
+            throw RaftClientError(
+                .unavailable, "no node served the call within \(timeout): \(error.message)", reason: error.reason)
         }
+        let result: [UInt8]
+        if sessions != nil, !options.forwardsWrites, trace == nil {
+            let call = Lane.Call(command, begun: begun, maximumBatchCount: batchCount)
+            result = try await self.result(of: call, in: lane, turn: turn, timeout)
+        } else {
+            let wantsID = lane === lanes.commandsWithIDs
+            result = try await write(
+                ClientMethods.propose, max(turn.deadline - clock.now, .zero), trace: trace, turn: turn
+            ) {
+                ProposeRequest(command: command, session: $0, forwards: options.forwardsWrites, wantsID: wantsID)
+                    .encoded()
+            } decode: { bytes throws(RPCStatus) in
+                try lane.kind.result(in: bytes)
+            }
+        }
+        isAnswered = true
+        return result
     }
 
     /// Returns the answer to a query without a known one.

@@ -4,11 +4,12 @@ package import RaftTransport
 extension CallRouter {
     /// Makes a write. With sessions, it is repeated until its result is known.
     package func write<Response>(
-        _ method: Method, _ timeout: Duration?, trace: TraceContext? = nil, _ encode: (SessionRequest?) -> [UInt8],
+        _ method: Method, _ timeout: Duration?, trace: TraceContext? = nil, turn: WriteGate.Turn? = nil,
+        _ encode: (SessionRequest?) -> [UInt8],
         decode: (_ bytes: [UInt8]) throws(RPCStatus) -> Response
     ) async throws(RaftClientError) -> Response {
         guard let sessions else {
-            return try await call(method, encode(nil), isRead: false, trace: trace, timeout, decode: decode)
+            return try await call(method, encode(nil), isRead: false, trace: trace, turn: turn, timeout, decode: decode)
         }
         let deadline = clock.now + (timeout?.bounded ?? options.timeout)
         while true {
@@ -26,7 +27,8 @@ extension CallRouter {
             defer { sessions.answered(request) }
             do throws(RaftClientError) {
                 return try await call(
-                    method, encode(request), isRead: false, in: request, trace: trace, max(deadline - clock.now, .zero),
+                    method, encode(request), isRead: false, in: request, trace: trace, turn: turn,
+                    max(deadline - clock.now, .zero),
                     decode: decode)
             } catch {
                 // `.sessionExpired` is thrown only for a first attempt, which certainly had no effect. After any other

@@ -28,6 +28,8 @@ package final class CallRouter: Sendable {
     let groups = Locked<[String: CallRouter]?>([:])
     let isOfGroup: Bool
     let lanes: Lanes
+    /// For the commands of a program.
+    let gate: WriteGate
 
     /// - Parameter name: for hosts of many groups, the group that gets the calls.
     package convenience init(
@@ -62,6 +64,7 @@ package final class CallRouter: Sendable {
         self.executor = executor
         isOfGroup = parent != nil
         lanes = Lanes(options, isOfGroup: parent != nil)
+        gate = WriteGate(clock: clock, executor: executor)
         let directory = Locked(EndpointDirectory(endpoints: endpoints, usesAll: options.spreadsReads))
         self.directory = directory
         leaderSearch = LeaderSearch(on: executor, sharing: parent?.leaderSearch)

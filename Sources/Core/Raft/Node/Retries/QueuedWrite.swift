@@ -1,5 +1,5 @@
 /// A call of `write`, and what is known about the attempts at its command.
-final class QueuedWrite: TaskCall, @unchecked Sendable {
+final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
     // @unchecked: the variables about attempts belong to the ``WriteQueue``, and are used under its lock. The thread that has
     // claimed the call uses `reply` and `completion`.
 
@@ -31,14 +31,6 @@ final class QueuedWrite: TaskCall, @unchecked Sendable {
         self.deadline = deadline
         self.openCalls = openCalls
     }
-
-    var isLarge: Bool { size > WaitingWrites.smallBytes }
-
-    /// Whether it has used up much of a time that is short beside the wait at an overloaded leader.
-    func isLate(now: Instant) -> Bool { deadline - now < min(timeout * 3 / 4, .seconds(1)) }
-
-    /// Whether such a leader could hardly apply it in time.
-    func isHopeless(now: Instant) -> Bool { deadline - now < min(timeout / 2, .milliseconds(300)) }
 
     /// Call it once, when the call has ended. Nil if it has an ``ownError``.
     func takeReply() -> EncodedReply? { reply.take() }

@@ -15,7 +15,7 @@ struct WriteQueue {
     private var sessions: SessionPool
     /// One for each of the sessions, in their order.
     private var uses: [SessionUse] = []
-    private var waiting = WaitingWrites()
+    private var waiting = WaitingWrites<QueuedWrite>()
     private var window = WriteWindow()
     /// Why writes wait; nil if only the node's own limits make them.
     private var obstacle: RaftError?
@@ -53,8 +53,7 @@ struct WriteQueue {
 
     /// Whether any command waits for an attempt.
     var hasWork: Bool { !waiting.isEmpty }
-    /// A batch is answered as a whole, so several must be under way to keep an overloaded leader busy.
-    var maximumBatchCount: Int { window.limit.map { max($0 / 4, 1) } ?? .max }
+    var maximumBatchCount: Int { window.maximumBatchCount }
 
     mutating func add(_ write: QueuedWrite) { waiting.addNew(write) }
 
@@ -94,7 +93,7 @@ struct WriteQueue {
     }
 
     /// The write whose turn it is; nil if there is none, or no room for it.
-    private mutating func next(now: Instant) -> (QueuedWrite, WaitingWrites.Line)? {
+    private mutating func next(now: Instant) -> (QueuedWrite, WaitingLine)? {
         if waiting.has(.open), let write = first(in: .open, now: now) { return (write, .open) }
         if waiting.has(.returned), let write = first(in: .returned, now: now) {
             return hasRoom(forBytes: write.size) ? (write, .returned) : nil
@@ -116,17 +115,14 @@ struct WriteQueue {
     }
 
     /// Passes over the writes whose callers have left, and in an overload over those whose callers are about to.
-    private mutating func first(in line: WaitingWrites.Line, now: Instant) -> QueuedWrite? {
-        while let write = waiting.next(in: line) {
-            if write.isSettled {
-                waiting.removeNext(in: line)
-                if write.isOpen { close(write) }
-            } else if window.limit != nil, line != .late, !write.isOpen, write.isLate(now: now) {
-                waiting.removeNext(in: line)
-                waiting.add(write, to: .late)
-            } else {
-                return write
-            }
+    private mutating func first(in line: WaitingLine, now: Instant) -> QueuedWrite? {
+        guard line == .open else {
+            return waiting.first(in: line, passesLate: window.limit != nil && line != .late, now: now)
+        }
+        while let write = waiting.next(in: .open) {
+            guard write.isSettled else { return write }
+            waiting.removeNext(in: .open)
+            close(write)
         }
         return nil
     }
@@ -162,7 +158,7 @@ struct WriteQueue {
     /// Notes why nothing can be sent, and forgets the first commands if their callers no longer wait.
     mutating func wait(because obstacle: RaftError, now: Instant) {
         self.obstacle = obstacle
-        for line in WaitingWrites.Line.allCases { _ = first(in: line, now: now) }
+        for line in WaitingLine.allCases { _ = first(in: line, now: now) }
     }
 
     /// Removes all commands that wait for an attempt.
