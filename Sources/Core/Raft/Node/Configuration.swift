@@ -152,7 +152,7 @@ public struct Configuration: Sendable {
     /// had when it was registered.
     public var maximumSessionReplyBytes = 64 << 10
     /// The bytes of replies that all sessions together may keep beyond their own ``maximumSessionReplyBytes``: 0 to
-    /// 1 GiB. A program's nodes and hosts with a data directory begin with 256 MiB for each group.
+    /// 1 GiB. A program's nodes with a data directory begin with 256 MiB, and hosts with 8 MiB for each group.
     ///
     /// This limit ends only sessions that keep more than their own share. Above it, the leader ends the least recently
     /// used of them. Above a 64th of it, the leader ends those that have been silent for 30 s.

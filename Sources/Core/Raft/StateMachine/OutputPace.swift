@@ -14,15 +14,15 @@ struct OutputPace {
 
     let slicesRuns: Bool
     /// The current maximum length of a run.
-    private(set) var limit: Int
+    private(set) var limit = OutputPace.sliceLength
 
-    init(slicesRuns: Bool = false) {
-        self.slicesRuns = slicesRuns
-        limit = slicesRuns ? Self.sliceLength : ApplyPace.maximumCount
-    }
+    /// The first runs are short, so that a member that large outputs have killed gets past them after its restart.
+    init(slicesRuns: Bool = false) { self.slicesRuns = slicesRuns }
 
     init<Machine: StateMachine>(for machine: Machine) {
-        self.init(slicesRuns: !Self.hasFixedSize(Machine.Output.self) && machine.isInMemory)
+        let isFixed = Self.hasFixedSize(Machine.Output.self)
+        self.init(slicesRuns: !isFixed && machine.isInMemory)
+        if isFixed { limit = ApplyPace.maximumCount }
     }
 
     /// Records the number and the size of the encoded outputs of a run.

@@ -46,7 +46,8 @@ package struct ProcessSettings: Sendable {
         self.node = node
         usesFlags = kind == .server
         // The users of a server must not be able to end each other's sessions, so they share nothing.
-        if kind != .server { self.node.maximumSharedReplyBytes = 256 << 20 }
+        // A host has the limit for each of its groups, and a burst may reach all of them.
+        if kind != .server { self.node.maximumSharedReplyBytes = kind == .host ? 8 << 20 : 256 << 20 }
     }
 
     package subscript<Value>(dynamicMember option: WritableKeyPath<ProcessOptions, Value>) -> Value {

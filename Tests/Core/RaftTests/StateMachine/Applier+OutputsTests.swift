@@ -114,6 +114,14 @@ struct ApplierOutputsTests {
         #expect(stage.applier.sessionCounts.replyBytes == (laterCount == 0 ? 70 : 60) << 20)
     }
 
+    @Test("A machine with files begins with short runs, so that large outputs cannot kill it at each start")
+    func firstRuns() {
+        var pace = OutputPace()
+        #expect(pace.limit == OutputPace.sliceLength)
+        for _ in 0..<7 { pace.note(count: pace.limit, bytes: pace.limit * 8) }
+        #expect(pace.limit == ApplyPace.maximumCount)
+    }
+
     @Test("Runs are not sliced for outputs that consist of numbers")
     func fixedSize() {
         struct Receipt { var id: LogID, amount: Double? }

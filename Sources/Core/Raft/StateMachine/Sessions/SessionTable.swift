@@ -17,7 +17,7 @@ struct SessionTable: Sendable, Equatable {
     /// What a session keeps beyond this is *borrowed*. Only a session that borrows can lose a reply to another.
     static let ownBytes = 64 << 10
     /// The sessions together may borrow as much as one may, and at least this.
-    static let leastSharedBytes = 64 << 20
+    static let leastSharedBytes = 8 << 20
 
     enum Reply: Sendable, Equatable {
         /// The state machine has not replied yet. This never occurs between two runs.
