@@ -107,6 +107,26 @@ struct SnapshotMemoryTests {
         _ = try verifiedBytes(of: [AccountID(number: 1): Tenant(), AccountID(number: 2): Tenant()])
     }
 
+    @Test("Verifying makes no copy of a large list of numbers or texts")
+    func originalScalars() throws {
+        /// It refuses a copy of its list.
+        struct Journal<Line: Codable>: Codable {
+            var lines: [Line]
+
+            init(_ line: Line) {
+                lines = Array(repeating: line, count: 5000)
+                lines.reserveCapacity(50_000)
+            }
+
+            init(from decoder: any Decoder) throws {
+                lines = try decoder.container(keyedBy: CodingKeys.self).decode([Line].self, forKey: .lines)
+                if lines.capacity < 50_000 { throw RaftError(.corrupt, "a copy") }
+            }
+        }
+        _ = try verifiedBytes(of: Journal(1000))
+        _ = try verifiedBytes(of: ["a": Journal("text")])
+    }
+
     @Test("The bytes of a snapshot are read into an array that never grows")
     func readOnce() throws {
         let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }

@@ -15,9 +15,9 @@ enum FoundationData {
     }
 
     /// Returns `Data` with these bytes; nil for any other type.
-    static func make<Value>(_ type: Value.Type, from bytes: () throws -> [UInt8]) rethrows -> Value? {
-        func make<Bytes: RangeReplaceableCollection>(_: Bytes.Type, _ bytes: [UInt8]) -> Value? {
-            (bytes as? [Bytes.Element]).flatMap { Bytes($0) as? Value }
+    static func make<Value>(_ type: Value.Type, from bytes: () throws -> ArraySlice<UInt8>) rethrows -> Value? {
+        func make<Bytes: RangeReplaceableCollection>(_: Bytes.Type, _ bytes: ArraySlice<UInt8>) -> Value? {
+            (bytes as? ArraySlice<Bytes.Element>).flatMap { Bytes($0) as? Value }
         }
         guard isData(type), let collection = type as? any RangeReplaceableCollection.Type else { return nil }
         return make(collection, try bytes())

@@ -2,7 +2,7 @@
 package struct MemoryUse: Sendable {
     /// The anonymous memory of the process, with that of the program's own code.
     package var residentBytes: Int
-    /// The additional memory needed to decode all saved actors and timers.
+    /// The additional memory needed to code a node's snapshot, or to decode all saved actors and timers.
     package var decodingBytes: Int
     package var replicaCount: Int
     /// Above this the process is killed.

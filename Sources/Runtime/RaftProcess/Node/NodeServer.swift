@@ -162,17 +162,20 @@ package final class NodeServer: Sendable {
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(
             node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
-        let memory = Machine.sessions == .rebuilt && !isWitness ? watchMemory() : nil
+        let memory = Machine.sessions == .rebuilt && !isWitness ? watchMemory(of: node) : nil
         shared.maintain(
             NodeStore(
                 member: member, own: own, log: log, snapshots: snapshots, backups: isWitness ? nil : backups,
                 memory: memory))
     }
 
-    private func watchMemory() -> MemoryMeter {
+    private func watchMemory(of node: RaftNode<some StateMachine>) -> MemoryMeter {
         let meter = MemoryMeter(shared.settings.system, advice: .node, logger: logger)
         meter.start(on: shared)
-        shared.every(.seconds(1), atOnce: true) { meter.measure() }
+        shared.every(.seconds(1), atOnce: true) { [weak node] in
+            let snapshotBytes = node?.withStatus { $0.snapshot?.byteCount } ?? 0
+            meter.measure(decodingBytes: 2 * Int(snapshotBytes))
+        }
         return meter
     }
 

@@ -36,7 +36,7 @@ struct ItemDecoder: Decoder {
 
     private func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
         if type == [UInt8].self, let value = try bytes(type) as? Value { return value }
-        if let value = try FoundationData.make(type, from: { try bytes(type) }) {
+        if let value = try FoundationData.make(type, from: { try bytes(type)[...] }) {
             return value
         }
         let value = try Value(from: self)

@@ -173,9 +173,12 @@ final class CBORDecoder: Decoder {
         if type == Int32.self, let value = Int32(token, in: whole.index) { return exactCast(value) }
         if type == Double.self, let value = Double(token, in: whole.index) { return exactCast(value) }
         if type == Float.self, let value = Float(token, in: whole.index) { return exactCast(value) }
-        if type == [Int].self, let values: [Int] = scalars(token, place: place) { return exactCast(values) }
-        if type == [String].self, let values: [String] = scalars(token, place: place) { return exactCast(values) }
-        if type == [UInt64].self, let values: [UInt64] = scalars(token, place: place) { return exactCast(values) }
+        // Verifying makes no copy of a large list.
+        if case .list(let count, _) = token, count < LargeCollections.minimumCount || whole.originals == nil {
+            if type == [Int].self, let values: [Int] = scalars(token, place: place) { return exactCast(values) }
+            if type == [String].self, let values: [String] = scalars(token, place: place) { return exactCast(values) }
+            if type == [UInt64].self, let values: [UInt64] = scalars(token, place: place) { return exactCast(values) }
+        }
         let usedCount = whole.pool.usedCount
         let form = TypeForm(of: type)
         let value = try inner(token, place: place, at: step()).value(type, in: form)
@@ -197,7 +200,7 @@ final class CBORDecoder: Decoder {
     private func value<Value: Decodable>(_ type: Value.Type) throws -> Value { try value(type, in: TypeForm(of: type)) }
 
     private func value<Value: Decodable>(_ type: Value.Type, in form: TypeForm) throws -> Value {
-        if type == [UInt8].self { return exactCast(try bytes(type)) }
+        if type == [UInt8].self { return exactCast(Array(try bytes(type))) }
         if form.coding == .data { return try data(type) }
         return innerCount >= LargeCollections.minimumCount ? try large(type) : try own(type)
     }
@@ -294,10 +297,10 @@ final class CBORDecoder: Decoder {
     }
 
     /// Reads bytes in either form, because `[UInt8].encode(to:)` writes a list.
-    private func bytes(_ type: Any.Type) throws -> [UInt8] {
-        if case .bytes(let range) = token { return Array(whole.index.bytes[range]) }
+    private func bytes(_ type: Any.Type) throws -> ArraySlice<UInt8> {
+        if case .bytes(let range) = token { return whole.index.bytes[range] }
         guard let bytes: [UInt8] = scalars(token, place: place) else { throw mismatch(type) }
-        return bytes
+        return bytes[...]
     }
 
     private func scalar<Scalar: CBORScalar>(_ type: Scalar.Type) throws -> Scalar {

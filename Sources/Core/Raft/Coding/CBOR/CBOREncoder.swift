@@ -387,7 +387,7 @@ final class CBOREncoder: Encoder {
     }
 
     /// From this value outwards.
-    private var steps: some Sequence<CodingStep> { sequence(first: self) { $0.state.outer }.lazy.map(\.state.step) }
+    fileprivate var steps: some Sequence<CodingStep> { sequence(first: self) { $0.state.outer }.lazy.map(\.state.step) }
 
     @inline(__always)
     private func content<Value: Encodable>(of value: Value, as coding: TypeForm.Coding) throws -> Content {
@@ -437,7 +437,12 @@ extension CBOREncoder.Whole {
         of value: Value, in outer: CBOREncoder?, at step: @autoclosure () -> CodingStep, depth: Int
     ) throws -> CBORDraft.Content {
         guard depth < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
-        if let content = direct(value, mayBeList: depth + 1 < maximumDepth) { return content }
+        if let content = direct(value, mayBeList: depth + 1 < maximumDepth) {
+            if case .scalars(let range) = content, let originals, range.count >= LargeCollections.minimumBytes {
+                originals.add(value, at: [step()] + (outer.map { Array($0.steps) } ?? []))
+            }
+            return content
+        }
         return try CBOREncoder.content(of: value, self, in: outer, at: step(), depth: depth)
     }
 
