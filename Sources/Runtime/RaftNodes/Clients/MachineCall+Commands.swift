@@ -40,6 +40,8 @@ extension MachineCall {
         }
         var options = ProposalOptions(call, forwards: forwards)
         options.trace = observed?.trace
+        // The sender of a batch has many commands, and learns from a refusal how few to send. A single one keeps its place.
+        if requests.count > 1 { options.turn = .returnable }
         let batch = AdmittedBatch(commands: commands, refusals: refusals)
         var checks: [BatchCheck] = []
         let timeout = call.timeout ?? ServerCall.longestWait
