@@ -1,6 +1,6 @@
 public import Raft
 
-/// The time, the timers and the effects of a ``ReplicatedApplication``, while it applies a command or fires a timer.
+/// The time, the timers, the effects and the events of a ``ReplicatedApplication``, while it applies a command or fires a timer.
 public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// The entry that is being applied.
     /// Its index can serve as a unique id.
@@ -40,6 +40,9 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     var timers = TimerTable<Machine.Timer>(owner: Machine.actorHooks?.ownerOfTimer)
     var effects = PendingEffects<Machine.Effect>()
     var origins = Origins()
+    var events = EventLog()
+    /// Those of the current run of entries.
+    var eventSealParts: [SealPart] = []
     // Only actors use these four.
     var messageStore = MessageStore()
     var sender: ActorAddress?
@@ -65,7 +68,20 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Machine.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
 
-    /// Removes a timer, if it is set.
+    /// Sets or renews a lease: a timer for `duration` after ``now`` that starts again after an outage.
+    ///
+    /// It starts again under each new leader, and after the cluster could not write for half of its duration (at least a
+    /// second), or the clocks have jumped that far. Below cluster version 8 it is a plain timer, as it is after `setTimer`.
+    public mutating func setLease(_ timer: Machine.Timer, for duration: Duration) {
+        let due = now + duration
+        guard clusterVersion >= .eventsAndLeases, due > time else { return setTimer(timer, at: due) }
+        misuse?.note("sets a timer")
+        if timers.leaseClock == nil { timers.leaseClock = LeaseClock(term: entry.term) }
+        let lease = LeaderTime(sinceEpoch: duration).nanoseconds
+        timers.set(timer, at: due, lease: lease, origin: origins.origin(ofTimerFor: due))
+    }
+
+    /// Removes a timer or a lease, if it is set.
     public mutating func cancelTimer(_ timer: Machine.Timer) { timers.cancel(timer) }
 
     /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.
@@ -94,11 +110,15 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// there are too many.
     public var pendingEffectCount: Int { effects.count }
 
-    mutating func setBack(to time: LeaderTime) { now = min(now, time) }
+    mutating func setBack(to time: LeaderTime) {
+        now = min(now, time)
+        timers.leaseClock?.setBack(to: time)
+    }
 
     /// Inlined, like all that each command uses: a call would look up the type of the context.
     @inline(__always)
     mutating func begin(_ entry: LogID, at time: LeaderTime, for caller: String?, seed: SecretKey? = nil) {
+        if timers.leaseClock != nil { timers.noteEntry(in: entry.term, at: max(self.time, time), after: self.time) }
         self.entry = entry
         self.caller = caller
         now = max(now, time)

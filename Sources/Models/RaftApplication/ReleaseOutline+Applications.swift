@@ -14,6 +14,7 @@ extension ReleaseOutline {
                 outline.add(machine: initial, migrations: Self.migrations(Machine.migrations))
                 outline.add(Machine.Timer.self, as: "the timer")
                 outline.add(Machine.Effect.self, as: "the effect")
+                outline.add(Machine.EmittedEvent.self, as: "the event")
             }
         }
     }

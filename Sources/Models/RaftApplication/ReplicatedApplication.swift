@@ -25,6 +25,8 @@ public protocol ReplicatedApplication: InMemoryStateMachine, ApplicationForms {
     associatedtype Timer: Codable & Hashable & Sendable = Never
     /// Work outside the cluster, such as a mail to send.
     associatedtype Effect: Codable & Sendable = Never
+    /// What readers can follow. It must stay decodable. The name `Event` would hide a program's own type of that name.
+    associatedtype EmittedEvent: Codable & Sendable = Never
     /// What a command or a timer can use.
     typealias Context = ApplicationContext<Self>
 
@@ -45,6 +47,10 @@ public protocol ReplicatedApplication: InMemoryStateMachine, ApplicationForms {
     mutating func gaveUp(on effect: Effect, id: EffectID, reason: String, in context: inout ApplicationContext<Self>)
         throws
 
+    /// The most bytes of the latest events that are kept, in memory and in snapshots. The default is 16 MiB.
+    /// An event takes its encoded size and 28 bytes.
+    static var maximumEventBytes: Int { get }
+
     /// The changes of the state at new versions of the program. The default is none.
     static var migrations: [StateMigration<Self>] { get }
 
@@ -62,6 +68,8 @@ public protocol ReplicatedApplication: InMemoryStateMachine, ApplicationForms {
 
 extension ReplicatedApplication {
     public static var firstVersion: UInt32 { 0 }
+
+    public static var maximumEventBytes: Int { 16 << 20 }
 
     @_documentation(visibility: internal)
     public static var actorHooks: ActorHooks<Self>? { nil }

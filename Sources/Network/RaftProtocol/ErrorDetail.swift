@@ -84,6 +84,7 @@ extension RPCStatus {
                 .targetLags, .targetSilent, .noSuccessor, .transferTimedOut, .transferFailed, .sessionExpired,
                 .replyDropped:
                 .failedPrecondition
+            case .compacted, .historyReplaced: .outOfRange
             case .unknownNode: .notFound
             case .changeRedirected: .aborted
             case .corrupt: .dataLoss
@@ -133,9 +134,4 @@ extension RPCStatus {
 
     /// The details that the node sent; nil if there are none or they cannot be decoded.
     package var detail: ErrorDetail? { details.isEmpty ? nil : try? ErrorDetail(decoding: details) }
-}
-
-extension RaftError.Code {
-    /// A revision is no longer kept.
-    package static let compacted = Self(named: "compacted")
 }

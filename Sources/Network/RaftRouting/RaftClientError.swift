@@ -20,8 +20,10 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         /// The write was sent, but its result did not arrive. It may have been applied, or may still be. Check before
         /// you repeat it.
         public static let outcomeUnknown = Code("outcomeUnknown")
-        /// The requested changes have been deleted from the history.
+        /// The requested changes or events have been deleted from the history.
         public static let compacted = Code("compacted")
+        /// The position of a reader of events is of another history, such as the one before a restore.
+        public static let historyReplaced = Code("historyReplaced")
         /// The session has expired, and the call certainly had no effect. The client repeats it in a new session.
         static let sessionExpired = Code("sessionExpired")
         /// The certificate does not allow the call, or one side rejected the certificate of the other. The call had no

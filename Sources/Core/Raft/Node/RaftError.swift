@@ -59,6 +59,14 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         ///
         /// Ask another node, or see `docs/operations/repair.md`.
         public static let unavailable = Code("unavailable")
+        /// Events or changes after the reader's position are no longer kept. Nothing happened.
+        ///
+        /// Read the state again, and follow from there.
+        public static let compacted = Code("compacted")
+        /// The reader's position is of another history, such as the one before a restore. Nothing happened.
+        ///
+        /// Read the state again, and follow from there.
+        public static let historyReplaced = Code("historyReplaced")
         /// The command's option `term` names one term, and the node leads in another. Nothing happened.
         ///
         /// Read the state again, and decide whether to repeat the command.

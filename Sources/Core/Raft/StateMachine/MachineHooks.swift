@@ -20,7 +20,7 @@ public struct MachineHooks<Machine: StateMachine> {
     package let migrationVersions: () -> [UInt32]
     /// Migrates a state that nobody uses to the version of the settings, and returns what is wrong with the result.
     package let rehearseMigrations: (Machine, _ after: UInt32, Configuration) -> String?
-    /// Takes who has messaged whom since the last call; nil unless the state machine holds actors.
+    /// Takes who has messaged whom, or what was emitted, since the last call; nil without actors and events.
     package let takeSentMessages: ((inout Machine) -> [SealPart])?
 
     package init(

@@ -50,7 +50,13 @@ public struct ActorContext<Target: ReplicatedActor> {
     /// Sets a timer for `delay` after ``now``.
     public mutating func setTimer(_ timer: Target.Timer, after delay: Duration) { setTimer(timer, at: now + delay) }
 
-    /// Removes a timer, if it is set.
+    /// Sets or renews a lease: a timer that starts again after an outage. See ``ApplicationContext/setLease(_:for:)``.
+    public mutating func setLease(_ timer: Target.Timer, for duration: Duration) {
+        setTimer(timer, after: duration)
+        requests.timers[requests.timers.count - 1].lease = duration
+    }
+
+    /// Removes a timer or a lease, if it is set.
     public mutating func cancelTimer(_ timer: Target.Timer) { requests.timers.append(.init(timer: timer)) }
 
     /// When a timer is due; nil if it is not set. A timer that is held is due ``now``.

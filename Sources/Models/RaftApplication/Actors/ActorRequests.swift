@@ -7,6 +7,8 @@ struct ActorRequests {
         var due: LeaderTime?
         /// The time that the actor has named, which may have passed.
         var wanted: LeaderTime?
+        /// Nil unless it is a lease.
+        var lease: Duration?
     }
 
     var timers: [TimerChange] = []

@@ -146,7 +146,9 @@ extension ActorTable {
     ) {
         for change in requests.timers {
             let key = ActorGroup<Service>.Timer(kind: target.kind, id: id, birth: birth, value: change.timer)
-            if let time = change.wanted, !requests.isRemoved {
+            if let duration = change.lease, !requests.isRemoved {
+                outer.setLease(key, for: duration)
+            } else if let time = change.wanted, !requests.isRemoved {
                 outer.setTimer(key, at: time)
             } else {
                 outer.cancelTimer(key)

@@ -1,11 +1,13 @@
 public import Raft
 
-/// Says which commands and queries a node accepts from a `ClusterClient`, and from whom. What is not allowed is refused.
+/// Says which commands, queries and readers of events a node accepts from a `ClusterClient`, and from whom. What is not allowed is refused.
 ///
-/// Commands also need a certificate of role `client`, and queries `client` or `client-read`. The node that gets a call
+/// Commands also need a certificate of role `client`, and the others `client` or `client-read`. The node that gets a call
 /// decides, on any thread, so give all members the same rules.
 public struct ClientRules<Machine: StateMachine>: Sendable {
     private var allowsCommand: (@Sendable (_ group: String, Machine.Command, Principal) -> Bool)?
+    /// Returns a reader's filter, or nil if it sees all. Nil if nobody may follow events.
+    private var makeEventFilter: (@Sendable (_ group: String, Principal) -> EventRequest.Filter?)?
     /// By their names.
     package private(set) var queries: [String: AllowedQuery<Machine>] = [:]
     private var types: [String: ObjectIdentifier] = [:]
@@ -23,7 +25,7 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
     /// Allows nothing.
     public init() {}
 
-    package var isEmpty: Bool { allowsCommand == nil && queries.isEmpty }
+    package var isEmpty: Bool { allowsCommand == nil && queries.isEmpty && makeEventFilter == nil }
 
     package var acceptsCommands: Bool { allowsCommand != nil }
 
@@ -71,7 +73,32 @@ public struct ClientRules<Machine: StateMachine>: Sendable {
         queries[type.queryName] = AllowedQuery(subject: subject, isAllowed)
     }
 
+    /// Lets clients follow events. Each sees those for which `isAllowed` returns true, or all without a closure. A client
+    /// can tell from its position how many events there are.
+    public mutating func allowEvents(if isAllowed: (@Sendable (Machine.EmittedEvent, Principal) -> Bool)? = nil)
+    where Machine: ReplicatedApplication {
+        if let isAllowed { allowEvents(inGroupIf: { isAllowed($1, $2) }) } else { makeEventFilter = { _, _ in nil } }
+    }
+
+    /// Like ``allowEvents(if:)``, for a host whose groups have different rules. On a single node the name is empty.
+    public mutating func allowEvents(
+        inGroupIf isAllowed: @escaping @Sendable (_ group: String, Machine.EmittedEvent, Principal) -> Bool
+    ) where Machine: ReplicatedApplication {
+        makeEventFilter = { group, caller in
+            { event in (event as? Machine.EmittedEvent).map { isAllowed(group, $0, caller) } ?? false }
+        }
+    }
+
     // MARK: Decisions
+
+    /// Nil if the caller sees all events, as the program on a host does, whose `caller` is nil.
+    package func eventFilter(for caller: Principal?, in group: String) throws(ClientRefusal) -> EventRequest.Filter? {
+        guard let caller else { return nil }
+        guard caller.role == .client || caller.role == .clientRead, let makeEventFilter else {
+            throw .denied(action: "follow events; the program must allow them with `clients.allowEvents`")
+        }
+        return makeEventFilter(group, caller)
+    }
 
     /// - Parameters:
     ///   - caller: nil for the program on a host, which may send every command.

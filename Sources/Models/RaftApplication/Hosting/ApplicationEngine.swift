@@ -7,6 +7,8 @@ package import Raft
 package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngine {
     package let raft: RaftNode<HostedApplication<Machine>>
     package let state: ReplicatedState<Machine>
+    /// Nil for an application without events.
+    package let eventFeed: EventFeed?
     let scheduler: LeaderScheduler<Machine>
     let clock: NodeTime
     private let readerCheck: ReaderCheck<Machine>?
@@ -68,6 +70,7 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
             raft.stateWaiters.withLock { $0 = waiters }
         }
         state = raft.state.part { $0.application }
+        eventFeed = EventFeed(of: raft)
         scheduler = LeaderScheduler(
             raft, clock, configuration, pressure: pressure, readerCheck: readerCheck, traces: traces, logger: logger)
     }

@@ -6,8 +6,10 @@ internal import Raft
 struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
     let time: LeaderTime
     let timers: TimerQueue
+    let leaseClock: LeaseClock?
     let effects: PendingEffects<Machine.Effect>
     let messageStore: MessageStore
+    let events: EventLog
     let keys: KeyLog
     let groupID: UInt64?
     let earlier: EarlierRules
@@ -15,8 +17,10 @@ struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
     init(_ context: ApplicationContext<Machine>) {
         time = context.now
         timers = context.timers.queue
+        leaseClock = context.timers.leaseClock
         effects = context.effects
         messageStore = context.messageStore
+        events = context.events
         keys = context.keys.log
         groupID = context.origins.groupID
         earlier = context.earlier

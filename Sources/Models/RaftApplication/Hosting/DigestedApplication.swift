@@ -6,7 +6,9 @@ internal import Raft
 /// application whose properties and cases are unchanged. Some changes suspend that until the rollout ends, such as a
 /// release with `acceptsChangedReplay`.
 struct DigestedApplication<Machine: ReplicatedApplication>: Encodable {
-    private enum CodingKeys: CodingKey { case state, time, timers, effects, loggedEffects, messages, keys }
+    private enum CodingKeys: CodingKey {
+        case state, time, timers, effects, loggedEffects, messages, keys, leases, events
+    }
 
     /// Up to this many timers are hashed one by one, which lets a test name the one that differs.
     private static var maximumListedTimers: Int { 64 }
@@ -32,6 +34,11 @@ struct DigestedApplication<Machine: ReplicatedApplication>: Encodable {
             try container.encode(context.messageStore.digest, forKey: .messages)
         }
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
+        if context.events.end != .start { try container.encode(context.events.end, forKey: .events) }
+        if let clock = context.leaseClock {
+            let digest = StableHash.mix(context.timers.scheduleDigest, CodedValue.digest(of: clock))
+            try container.encode(digest, forKey: .leases)
+        }
     }
 
     /// A program may request the effects of an entry in any order, because the log decides their ids.

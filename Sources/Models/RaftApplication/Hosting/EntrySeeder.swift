@@ -39,6 +39,7 @@ enum SeedUse: UInt64 {
     case groupID = 4
     case actorSeed = 5
     case messageOrigin = 6
+    case eventMark = 7
 }
 
 extension SecretKey {

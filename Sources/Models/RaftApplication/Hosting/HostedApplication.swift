@@ -178,6 +178,7 @@ package struct HostedApplication<Machine: ReplicatedApplication>: InMemoryStateM
         let mark = context.timers.mark
         var isolation = TimerIsolation(for: context)
         for _ in 0..<Self.maximumTimersPerEntry {
+            if context.timers.postponeRestartedLease(at: context.now) { continue }
             guard let (timer, origin) = context.timers.takeDue(at: context.now, setBefore: mark) else { break }
             part { TrapSubject(timer: timer, of: Machine.self) }
             defer { part(nil) }
@@ -232,7 +233,13 @@ extension HostedApplication {
             programOutput: { $0.value.map { Machine.machineHooks?.programOutput($0) ?? $0 } ?? () },
             migrationVersions: { Machine.migrations.map(\.version) },
             rehearseMigrations: { $0.application.faultOfMigrations(after: $1, $2) },
-            takeSentMessages: Machine.actorHooks == nil ? nil : { exchange(&$0.context.messageStore.sent, with: []) })
+            takeSentMessages: takeSealParts)
+    }
+
+    /// Actors have no events.
+    private static var takeSealParts: ((inout Self) -> [SealPart])? {
+        if Machine.actorHooks != nil { return { exchange(&$0.context.messageStore.sent, with: []) } }
+        return Machine.emitsEvents ? { exchange(&$0.context.eventSealParts, with: []) } : nil
     }
 
     private var codedState: CodedState? {

@@ -2,13 +2,14 @@ internal import Raft
 
 /// What stands before the application's own bytes in a snapshot.
 ///
-/// The sections have this order, and the first four are left out if they would be empty. Those of keys and timers consist of
+/// The sections have this order, and all but the last are left out if they would be empty. Those of keys and timers consist of
 /// the bytes of their pages. A snapshot without any section dates from when the program was a plain state machine.
 ///
 ///     "RAFTMSG1" · u64 length and bytes of each: the `DeliveryProgress`, the `MessageStore`, and an empty part
 ///     "RAFTKEY1" · u64 length · a `KeyRecord` for each key
 ///     "RAFTTIM1" · u64 length · a `TimerRow` for each timer, in the order in which they fire
 ///     "RAFTEFF1" · u64 length · the `EffectLog`, then each effect as in an `EffectRecord`
+///     "RAFTEVT1" · u64 length · u64 number and u64 mark of the position before the kept events · an `EventRecord` for each
 ///     "RAFTAPP1" · u64 length · CBOR of the `Agenda`
 ///
 /// Earlier snapshots have their keys in that empty part, as ``NamedKeys``, and their timers and effects in the agenda.
@@ -21,6 +22,7 @@ enum SavedContext<Machine: ReplicatedApplication> {
         var effectOffsets: [Int32]?
         /// See ``Origins/groupID``.
         var groupID: UInt64?
+        var leaseClock: LeaseClock?
     }
 
     static func write(_ context: ContextCopy<Machine>, to sink: StateSnapshot.Sink) throws {
@@ -36,13 +38,14 @@ enum SavedContext<Machine: ReplicatedApplication> {
         }
         var agenda = Agenda(
             time: context.time.nanoseconds, timers: [], effects: [], effectOffsets: context.effects.offsets,
-            groupID: context.groupID)
+            groupID: context.groupID, leaseClock: context.leaseClock)
         if context.earlier.runsUnloggedEffects {
             // A member of 0.8.0 would take the bytes in the section for logged ones, which no note can move.
             agenda.effects = context.effects.records
         } else if context.effects.count > 0 || !context.effects.log.isUnused {
             try Section.effects.put([context.effects.encoded()[...]], into: sink)
         }
+        if context.events.end != .start { try Section.events.put(context.events.encoded, into: sink) }
         try Section.agenda.put([CodedValue.state(agenda)[...]], into: sink)
     }
 
@@ -59,10 +62,14 @@ enum SavedContext<Machine: ReplicatedApplication> {
             try context.timers.restore(TimerQueue(decoding: bytes[...]), isOfThisProgram: contents.isOfThisProgram)
         }
         let effects = try Section.effects.take(from: &contents)
+        if let bytes = try Section.events.take(from: &contents) {
+            context.events = try EventLog(decoding: bytes[...], limit: Machine.maximumEventBytes)
+        }
         if let bytes = try Section.agenda.take(from: &contents) {
             let agenda = try CodedValue.state(Agenda.self, from: bytes)
             context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
             context.origins.groupID = agenda.groupID
+            context.timers.leaseClock = agenda.leaseClock
             context.timers.add(agenda.timers)
             let offsets = agenda.effectOffsets ?? []
             context.effects =
@@ -78,6 +85,7 @@ private enum Section: String {
     case keys = "RAFTKEY1"
     case timers = "RAFTTIM1"
     case effects = "RAFTEFF1"
+    case events = "RAFTEVT1"
     case agenda = "RAFTAPP1"
 
     private var header: [UInt8] { Array(rawValue.utf8) }

@@ -301,11 +301,14 @@ struct SchedulerRules {
 }
 
 extension ApplicationContext {
-    /// When an entry is needed to fire a timer or to forget keys; nil if none is.
+    /// When an entry is needed to fire a timer, to show that leases can be renewed, or to forget keys; nil if none is.
     fileprivate var nextUpkeep: LeaderTime? {
         // The timers from before the upgrade need the id of the group in each backup, and any entry brings it.
         if origins.groupID == nil, timers.count > 0, clusterVersion >= .entrySeeds { return now }
         var due = timers.nextDue ?? .trapped
+        if let rank = timers.queue.leaseCounts.keys.min() {
+            due = min(due, now + LeaseClock.longestPause(ofRank: rank))
+        }
         if let expiry = keys.log.nextExpiry {
             // Any client's message forgets them too. So a busy group needs no such entry, and an idle one only one a minute.
             due = min(due, expiry + .seconds(60))

@@ -76,7 +76,7 @@ extension ApplicationContext {
             let (from, to) = (LeaderTime(nanoseconds: from), LeaderTime(nanoseconds: to))
             setBack(to: to)
             for record in timers.records where movesTimers && record.due < LeaderTime.trapped.nanoseconds {
-                timers.set(record.timer, at: LeaderTime(nanoseconds: record.due) + (to - from))
+                timers.move(record.timer, to: LeaderTime(nanoseconds: record.due) + (to - from))
             }
         case .passedUpkeep(let done, let ids):
             try finishEffects(encoded: done)
@@ -86,6 +86,7 @@ extension ApplicationContext {
             try finishEffects(encoded: done)
             let mark = timers.mark
             for _ in 0..<HostedApplication<Machine>.maximumTimersPerEntry {
+                if timers.postponeRestartedLease(at: now) { continue }
                 guard let (timer, origin) = timers.takeDue(at: now, setBefore: mark) else { break }
                 timers.set(timer, at: .held, origin: origin)
             }

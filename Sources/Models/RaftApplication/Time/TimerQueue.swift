@@ -7,7 +7,9 @@ struct TimerQueue: Sendable {
     private(set) var count = 0
     /// The number of timers that wait for an operator.
     private(set) var heldCount = 0
-    /// A digest of the due times and owners, which no change of the program's types affects.
+    /// The number of leases, by their ``LeaseClock/rank(of:)``. None is 0.
+    private(set) var leaseCounts: [Int: Int] = [:]
+    /// A digest of the due times, owners and leases, which no change of the program's types affects.
     private(set) var scheduleDigest: UInt64 = 0
     /// The mean size of a row in the last snapshot. All copies share it.
     private let savedRowSize = Locked(TimerRow.headerSize)
@@ -93,7 +95,13 @@ struct TimerQueue: Sendable {
     private mutating func tally(_ row: TimerRow, times: Int) {
         count += times
         if row.place.due.isHeld { heldCount += times }
-        let term = StableHash.mix(UInt64(bitPattern: row.place.due.nanoseconds), row.owner)
+        var term = StableHash.mix(UInt64(bitPattern: row.place.due.nanoseconds), row.owner)
+        if row.lease > 0 {
+            term = StableHash.mix(term, UInt64(row.lease))
+            let rank = LeaseClock.rank(of: row.lease)
+            let leaseCount = leaseCounts[rank, default: 0] + times
+            leaseCounts[rank] = leaseCount == 0 ? nil : leaseCount
+        }
         scheduleDigest &+= term &* UInt64(truncatingIfNeeded: times)
     }
 

@@ -7,6 +7,7 @@ internal import Raft
 ///     i64 due time · u64 owner · u64 digest · u32 length and CBOR of the timer
 ///
 /// From cluster version 8 on, the length may have its highest bit set. A u64 origin then stands between it and the CBOR.
+/// With the next bit, the i64 duration of a lease stands directly before the CBOR.
 ///
 /// The owner is the birth of the timer's actor, or 0. Only the build that wrote the snapshot relies on the owner and
 /// the digest. A held timer has the due time 2^63 − 2, or 2^63 − 3 after a trap.
@@ -28,12 +29,15 @@ struct TimerRow: Sendable {
     /// The due time, the owner, the digest and the length.
     static let headerSize = 28
     private static let originFlag: UInt32 = 1 << 31
+    private static let leaseFlag: UInt32 = 1 << 30
 
     let place: Place
     /// See ``TimerTable/init(owner:)``.
     let owner: UInt64
     /// See ``Origins``; 0 for a timer that was set below cluster version 8. No digest covers it.
     let origin: UInt64
+    /// The duration of a lease in nanoseconds; 0 for any other timer.
+    let lease: Int64
     /// Nil for a timer from a snapshot.
     private let value: (any AnyObject & Sendable)?
     /// The digest of the value; nil until it is needed.
@@ -41,10 +45,11 @@ struct TimerRow: Sendable {
     /// The row as a snapshot holds it; empty until one does.
     var saved: ArraySlice<UInt8> = []
 
-    init(_ timer: some Sendable, at place: Place, owner: UInt64, origin: UInt64) {
+    init(_ timer: some Sendable, at place: Place, owner: UInt64, origin: UInt64, lease: Int64) {
         self.place = place
         self.owner = owner
         self.origin = origin
+        self.lease = lease
         value = Value(timer)
     }
 
@@ -59,13 +64,17 @@ struct TimerRow: Sendable {
         let hasOrigin = length & Self.originFlag != 0
         origin = hasOrigin ? try reader.take(UInt64.self) : 0
         guard hasOrigin == (origin != 0) else { throw RaftError(.corrupt, "saved timers: one has the origin 0") }
-        _ = try reader.take(count: Int(length & ~Self.originFlag))
+        let isLease = length & Self.leaseFlag != 0
+        lease = isLease ? try reader.take(Int64.self) : 0
+        guard isLease == (lease > 0) else { throw RaftError(.corrupt, "saved timers: a lease has no duration") }
+        _ = try reader.take(count: Int(length & ~(Self.originFlag | Self.leaseFlag)))
         saved = all[..<reader.rest.startIndex]
     }
 
     func timer<Timer: Codable & Sendable>(as _: Timer.Type) throws -> Timer {
         if let value = value as? Value<Timer> { return value.timer }
-        return try CodedValue.state(Timer.self, in: saved.dropFirst(Self.headerSize + (origin == 0 ? 0 : 8)))
+        let start = Self.headerSize + (origin == 0 ? 0 : 8) + (lease == 0 ? 0 : 8)
+        return try CodedValue.state(Timer.self, in: saved.dropFirst(start))
     }
 
     /// Returns the digest of the value, and computes it the first time.
@@ -82,8 +91,10 @@ struct TimerRow: Sendable {
         bytes.put(owner)
         bytes.put(try takeDigest(as: type))
         let value = try CodedValue.state(timer(as: type))
-        bytes.put(UInt32(clamping: value.count) | (origin == 0 ? 0 : Self.originFlag))
+        let flags = (origin == 0 ? 0 : Self.originFlag) | (lease == 0 ? 0 : Self.leaseFlag)
+        bytes.put(UInt32(clamping: value.count) | flags)
         if origin != 0 { bytes.put(origin) }
+        if lease != 0 { bytes.put(lease) }
         bytes += value
         saved = bytes[...]
     }

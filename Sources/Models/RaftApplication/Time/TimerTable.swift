@@ -25,6 +25,8 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     private static var maximumUndecodedCount: Int { 1000 }
 
     private(set) var queue = TimerQueue()
+    /// Nil from the first entry that finds no lease.
+    var leaseClock: LeaseClock?
     /// The number of the next timer that is set.
     private(set) var mark: UInt64 = 0
     /// Copies of the table share it until one of them changes. It has a lock because a lookup may fill it.
@@ -49,8 +51,13 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     }
 
     func dueTime(of timer: Timer) -> LeaderTime? {
+        guard let leaseClock else { return place(of: timer)?.due }
+        return place(of: timer).flatMap { queue[$0] }.map(leaseClock.dueTime)
+    }
+
+    private func place(of timer: Timer) -> TimerRow.Place? {
         decodeTimers(of: owner?(timer) ?? 0)
-        return index.withLock { $0.places[timer]?.due }
+        return index.withLock { $0.places[timer] }
     }
 
     /// - Parameter substitute: Stands for the time that marks a held timer, unless it is nil.
@@ -71,14 +78,34 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     // MARK: Changes
 
     /// - Parameter origin: see ``Origins``. A timer that is only moved keeps its own, as a backup has it.
-    mutating func set(_ timer: Timer, at due: LeaderTime, origin: @autoclosure () -> UInt64 = 0) {
+    mutating func set(_ timer: Timer, at due: LeaderTime, lease: Int64 = 0, origin: @autoclosure () -> UInt64 = 0) {
         let owner = owner?(timer) ?? 0
         let place = TimerRow.Place(due: due, number: mark)
         mark += 1
         prepareIndex(for: owner)
         let oldPlace = index.withLock { $0.places.updateValue(place, forKey: timer) }
         let old = oldPlace.flatMap { queue.remove(at: $0) }
-        queue.insert(TimerRow(timer, at: place, owner: owner, origin: old?.origin ?? origin()))
+        queue.insert(TimerRow(timer, at: place, owner: owner, origin: old?.origin ?? origin(), lease: lease))
+    }
+
+    /// Like `set`, but a lease stays one.
+    mutating func move(_ timer: Timer, to due: LeaderTime) {
+        set(timer, at: due, lease: place(of: timer).flatMap { queue[$0] }?.lease ?? 0)
+    }
+
+    /// Moves the first timer, if it has come up but is a lease that has started again. Call it before `takeDue`.
+    mutating func postponeRestartedLease(at now: LeaderTime) -> Bool {
+        guard let leaseClock, let first = queue.first, first.due <= now, let row = queue[first] else { return false }
+        let due = leaseClock.dueTime(of: row)
+        guard due > first.due, let timer = record(in: row)?.timer else { return false }
+        set(timer, at: due, lease: row.lease)
+        return true
+    }
+
+    /// Call it for each entry while there is a ``leaseClock``.
+    mutating func noteEntry(in term: Term, at time: LeaderTime, after previous: LeaderTime) {
+        if queue.leaseCounts.isEmpty { leaseClock = nil }
+        leaseClock?.noteEntry(in: term, at: time, after: previous)
     }
 
     mutating func cancel(_ timer: Timer) {
@@ -119,7 +146,9 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     ///   test of a new release, and the next snapshot encodes it again, in this release's form.
     mutating func restore(_ saved: TimerQueue, isOfThisProgram: Bool) throws {
         guard isOfThisProgram else {
-            for row in saved.rows { set(try row.timer(as: Timer.self), at: row.place.due, origin: row.origin) }
+            for row in saved.rows {
+                set(try row.timer(as: Timer.self), at: row.place.due, lease: row.lease, origin: row.origin)
+            }
             return
         }
         var undecoded: [UInt64: [TimerRow.Place]] = [:]
@@ -150,7 +179,11 @@ struct TimerTable<Timer: Codable & Hashable & Sendable>: Sendable {
     }
 
     private func record(in row: TimerRow) -> Record? {
-        do { return try Record(row) } catch {
+        do {
+            var record = try Record(row)
+            if let leaseClock { record.due = leaseClock.dueTime(of: row).nanoseconds }
+            return record
+        } catch {
             fault.withLock { $0 = CodedValue.reason(error) }
             return nil
         }

@@ -49,6 +49,7 @@ enum CallPolicy {
             if let address = detail?.leader?.address, address != endpoint { return .follow(address) }
             return .elsewhere
         case .compacted?: return giveUp(.compacted)
+        case .historyReplaced?: return giveUp(.historyReplaced)
         case .sessionExpired?: return giveUp(.sessionExpired)
         case .replyDropped?: return giveUp(.outcomeUnknown)
         case .outOfSpace? where detail?.isQuorumFull == true: return giveUp(.unavailable)

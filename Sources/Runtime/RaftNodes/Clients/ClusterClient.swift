@@ -8,8 +8,8 @@ internal import RaftTransport
 /// often it is sent. The nodes decide what they accept: see `ClientRules`.
 public final class ClusterClient<Machine: StateMachine>: Sendable {
     package let client: CallRouter
-    private let waits: WaitConnections
-    private let groupName: String?
+    let waits: WaitConnections
+    let groupName: String?
     /// Nil if outputs cannot be sent.
     private let outputs: OutputCodec<Machine.Output>?
     package let tracer: (any CallTracer)?

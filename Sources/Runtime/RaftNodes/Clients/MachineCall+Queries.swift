@@ -6,6 +6,9 @@ extension MachineCall {
 
     func ask() throws(RPCStatus) {
         let requests = try queries()
+        if call.method.id != ClientMethods.askBatch.id, requests[0].name == EventRequest.queryName {
+            return try serveEvents(requests[0])
+        }
         observed?.begin { list in requests.map { list.position(ofQuery: $0.name) } }
         try call.count(as: requests.count)
         // A waiting query must not keep its node alive.

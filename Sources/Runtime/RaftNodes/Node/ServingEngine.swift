@@ -10,6 +10,8 @@ package protocol ServingEngine<Served>: NodeEngine {
     var batchReceiver: (any BatchReceiver)? { get }
     /// Nil unless it has actors.
     var actorNode: (any ActorNode)? { get }
+    /// Nil unless it runs an application with events.
+    var eventFeed: EventFeed? { get }
     /// As of the last ``measureState()``; nil unless it runs an application.
     var stateSize: StateSize? { get }
 
@@ -46,6 +48,7 @@ extension PlainEngine: ServingEngine {
     package var problem: String? { nil }
     package var batchReceiver: (any BatchReceiver)? { nil }
     package var actorNode: (any ActorNode)? { nil }
+    package var eventFeed: EventFeed? { nil }
     package var stateSize: StateSize? { nil }
 
     package func measureState() {}

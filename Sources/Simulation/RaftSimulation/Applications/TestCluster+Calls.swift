@@ -135,7 +135,7 @@ extension TestCluster {
         return member
     }
 
-    private func applying<Value>(
+    func applying<Value>(
         _ rules: ClientRules<Machine>, to caller: String, _ decide: (Principal) throws -> Value
     ) throws -> Value {
         try rules.validate()

@@ -1,4 +1,4 @@
-/// One thing that an entry has shown to the outside: a reply that a session stores, or a message between two actors.
+/// One thing that an entry has shown to the outside: a reply that a session stores, an event, or a message between two actors.
 package struct SealPart: Hashable, Comparable, Sendable {
     let index: LogIndex
     /// It includes the index, so that a sum of parts tells which entry has given what.
