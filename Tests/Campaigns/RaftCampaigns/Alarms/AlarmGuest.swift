@@ -179,7 +179,7 @@ final class AlarmGuest: CampaignGuest, @unchecked Sendable {
 }
 
 extension NodeParts {
-    fileprivate func makeNode<Machine: ReplicatedApplication>(
+    func makeNode<Machine: ReplicatedApplication>(
         application: sending Machine, watch: (any CommandClock) -> any CommandClock = { $0 },
         wallClock: @escaping @Sendable () -> LeaderTime
     ) throws(RaftError) -> ApplicationEngine<Machine> {

@@ -39,7 +39,8 @@ package final class Simulation {
         onLine: (@Sendable (String) -> Void)? = nil
     ) throws {
         self.seed = seed
-        let guest = given?.runsApplication == true ? AlarmGuest() : guest
+        var guest = guest
+        if given?.runsApplication == true { guest = seed % 4 == 3 ? EventGuest() : AlarmGuest() }
         self.guest = guest
         let profile = given ?? SimulationProfile(ofRun: seed, nodeCount: nodeCount, name: name)
         self.profile = profile
