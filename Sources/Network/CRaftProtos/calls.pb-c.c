@@ -1881,7 +1881,7 @@ const ProtobufCMessageDescriptor raft__client__v1__error_detail__descriptor =
   (ProtobufCMessageInit) raft__client__v1__error_detail__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_descriptors[4] =
+static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_descriptors[5] =
 {
   {
     "command",
@@ -1920,6 +1920,18 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_d
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
   {
+    "key",
+    4,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BYTES,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ProposeRequest, key),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
     "forward",
     11,
     PROTOBUF_C_LABEL_NONE,
@@ -1934,15 +1946,16 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_request__field_d
 };
 static const unsigned raft__client__v1__propose_request__field_indices_by_name[] = {
   0,   /* field[0] = command */
-  3,   /* field[3] = forward */
+  4,   /* field[4] = forward */
+  3,   /* field[3] = key */
   1,   /* field[1] = session */
   2,   /* field[2] = wants_id */
 };
 static const ProtobufCIntRange raft__client__v1__propose_request__number_ranges[2 + 1] =
 {
   { 1, 0 },
-  { 11, 3 },
-  { 0, 4 }
+  { 11, 4 },
+  { 0, 5 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor =
 {
@@ -1952,7 +1965,7 @@ const ProtobufCMessageDescriptor raft__client__v1__propose_request__descriptor =
   "Raft__Client__V1__ProposeRequest",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ProposeRequest),
-  4,
+  5,
   raft__client__v1__propose_request__field_descriptors,
   raft__client__v1__propose_request__field_indices_by_name,
   2,  raft__client__v1__propose_request__number_ranges,

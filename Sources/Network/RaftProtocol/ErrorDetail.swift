@@ -78,6 +78,7 @@ extension RPCStatus {
             case .notAuthorized: .permissionDenied
             // Older clients do not know the last two. With this status they do not repeat the call.
             case .tooLarge, .invalidConfiguration, .quorumAtRisk, .unsupportedByMembers: .invalidArgument
+            case .keyReused, .noMemory: .invalidArgument
             case .alreadyInitialized: .alreadyExists
             case .changeInProgress, .notCommittedInTerm, .notInProgress, .membershipChanged, .notALearner, .notAVoter,
                 .emptyMembership, .learnerLags, .snapshotFailed, .alreadyLeader, .mayNotLead, .transferInProgress,

@@ -54,7 +54,8 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
 
         /// The keys and values have reached the cluster's quota.
         public static let noSpace = Reason("noSpace")
-        /// A host of the actor's group is near its memory limit. The message can be repeated once there is room.
+        /// A host of the actor's group is near its memory limit, or there is no room for a new idempotency key. The call can
+        /// be repeated once there is room.
         public static let noMemory = Reason("noMemory")
         /// The user has reached its own limit of bytes, leases or watches.
         public static let userLimit = Reason("userLimit")

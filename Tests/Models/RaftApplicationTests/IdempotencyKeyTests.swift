@@ -1,6 +1,7 @@
 import TestSupport
 import Testing
 
+@testable import Raft
 @testable import RaftApplication
 
 private protocol Counting: ReplicatedActor {

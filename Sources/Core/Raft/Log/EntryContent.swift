@@ -18,7 +18,7 @@ package enum EntryContent: Hashable, Sendable {
         case .configuration: self = .configuration(try ClusterConfiguration(decoding: entry.payload))
         case .sessionCommand:
             self = .sessionCommand(
-                try SessionRequest(decoding: entry.payload), entry.payload.dropFirst(SessionRequest.headerSize))
+                try SessionRequest(decoding: entry.payload), entry.kind.command(in: entry.payload))
         case .session: self = .session(try SessionOperation(decoding: entry.payload).description)
         }
     }

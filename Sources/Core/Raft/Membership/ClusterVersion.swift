@@ -27,6 +27,8 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let eventsAndLeases = ClusterVersion(rawValue: 8)
     /// From this version on, the ``SessionTable`` limits the sum of its replies.
     static let limitedReplies = ClusterVersion(rawValue: 8)
+    /// From this version on, a write can have an idempotency key: see ``KeyHeader``.
+    static let writeKeys = ClusterVersion(rawValue: 8)
     /// The newest version that this program can read and write.
     public static let newest = ClusterVersion(rawValue: 8)
 

@@ -157,6 +157,12 @@ public struct Configuration: Sendable {
     /// This limit ends only sessions that keep more than their own share. Above it, the leader ends the least recently
     /// used of them. Above a 64th of it, the leader ends those that have been silent for 30 s.
     public var maximumSharedReplyBytes = 0
+    /// How long the cluster remembers the idempotency key of a `write`, and its reply. The value of the member that takes
+    /// the write counts. Actors have `ActorService.keyLifetime`.
+    public var keyLifetime: Duration = .seconds(86_400)
+    /// The memory for those keys. Each takes about 100 bytes plus its reply. At the limit, writes with a new key are
+    /// refused; those that are under way can exceed it.
+    public var maximumKeyBytes = 256 << 20
     /// Receives the steps that this node takes for traced commands. With nil there is no tracing, which costs nothing.
     /// See `docs/reference/audit-and-tracing.md`.
     public var tracer: (any NodeTracer)?
@@ -266,7 +272,7 @@ public struct Configuration: Sendable {
             ("maximumInflightSnapshotPieces", maximumInflightSnapshotPieces),
             ("maximumForwardedCalls", maximumForwardedCalls), ("maximumForwardedBytes", maximumForwardedBytes),
             ("maximumSnapshotBytesPerSecond", maximumSnapshotBytesPerSecond ?? 1),
-            ("maximumSnapshotBytes", maximumSnapshotBytes),
+            ("maximumSnapshotBytes", maximumSnapshotBytes), ("maximumKeyBytes", maximumKeyBytes),
             ("snapshotPolicy.entryCount", snapshotPolicy.entryCount ?? 1),
             ("snapshotPolicy.logBytes", snapshotPolicy.logBytes ?? 1),
         ] where value <= 0 {
@@ -289,7 +295,10 @@ public struct Configuration: Sendable {
         ] where value < 0 {
             throw refuse("\(name) is \(value); it must be 0 (keep nothing) or more")
         }
-        for (name, value) in [("steadyInterval", steadyInterval), ("preferenceInterval", preferenceInterval)]
+        for (name, value) in [
+            ("steadyInterval", steadyInterval), ("preferenceInterval", preferenceInterval),
+            ("keyLifetime", keyLifetime),
+        ]
         where value <= .zero {
             throw refuse("\(name) is \(value); it must be above zero")
         }

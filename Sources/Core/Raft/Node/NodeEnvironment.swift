@@ -65,7 +65,7 @@ package struct NodeEnvironment: Sendable {
     var appliedMembers: AppliedMembers?
     /// The `MessageReaders` of a process with actors. Members may differ in them, so no entry may depend on them.
     package var messageReaders: (any AnyObject & Sendable)?
-    /// Set for applications and witnesses.
+    /// Nil on the key-value server, which needs no time.
     package var clocks: ClockExchange?
     /// Set for applications.
     package var seeder: (any CommandSeeder)?
@@ -90,4 +90,10 @@ package struct NodeEnvironment: Sendable {
     package var hooks: (any SimulationHooks)?
     /// Nil in production.
     package var applyObserver: (any ApplyObserver)?
+
+    /// For a node that a program assembles without a ``NodeEngine``. A simulation must not read the system's clock.
+    mutating func useSystemClockForKeys() {
+        guard clocks == nil, hooks == nil, !trustsMajority else { return }
+        clocks = ClockExchange { WallClock.nanoseconds }
+    }
 }

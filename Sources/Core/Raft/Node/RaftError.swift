@@ -20,7 +20,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         package static let ofWrites: [Code] = [
             .notLeader, .overloaded, .outcomeUnknown, .deadlineExceeded, .stopped, .leaderChanged, .notAuthorized,
             .tooLarge, .sessionExpired, .replyDropped, .corrupt, .outOfSpace, .stateMachine, .storage,
-            .invariantViolated, .unsupportedByMembers,
+            .invariantViolated, .unsupportedByMembers, .keyReused, .noMemory,
         ]
 
         /// This node is not the leader, or reaches no leader. Nothing happened.
@@ -208,6 +208,14 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         ///
         /// Free space. The node resumes by itself when there is room again.
         public static let outOfSpace = Code("outOfSpace")
+        /// The caller has used this idempotency key for another command. Nothing happened.
+        ///
+        /// Use a new key.
+        public static let keyReused = Code("keyReused")
+        /// There is no room for a new idempotency key. Nothing happened.
+        ///
+        /// Wait until keys expire, or raise ``Configuration/maximumKeyBytes``.
+        public static let noMemory = Code("noMemory")
         /// The transport cannot listen, or a certificate or key is unusable.
         ///
         /// Correct the address or the file that the message names.

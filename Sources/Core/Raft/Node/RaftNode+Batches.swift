@@ -17,7 +17,8 @@ extension RaftNode {
         guard !commands.isEmpty else { return completion([]) }
         let batch = batchCallType.init(
             count: commands.count, takesStored: commands[0].takesStoredReply, encode: encode, completion: completion)
-        let parts = layOut(commands, options, refusingThrough: batch)
+        var commands = commands
+        let parts = layOut(&commands, options, refusingThrough: batch)
         let messages = parts.map { part in
             let call = batch.part(part.positions, takesStored: part.takesStoredReply)
             call.trace = part.trace
@@ -34,19 +35,21 @@ extension RaftNode {
     }
 
     private func layOut(
-        _ commands: [EncodedCommand], _ options: ProposalOptions, refusingThrough batch: PendingCall
+        _ commands: inout [EncodedCommand], _ options: ProposalOptions, refusingThrough batch: PendingCall
     ) -> [BatchLayout.Part] {
         var layout = BatchLayout(limits: groupLimits(for: options))
         var own = options
         // Checking a version locks the node's status, so each is checked only once.
         var allowedVersion: UInt32 = 0
-        for (position, command) in commands.enumerated() {
+        for position in commands.indices {
+            let command = commands[position]
             own.trace = command.trace ?? options.trace
             do throws(RaftError) {
                 let version = command.requiredVersion > allowedVersion ? command.requiredVersion : 0
                 try check(timeout: options.timeout, requiredVersion: version)
                 allowedVersion = max(allowedVersion, command.requiredVersion)
                 try check(command)
+                if let key = command.key { commands[position].key = try admit(key, in: command.session) }
                 layout.add(command, at: position, trace: trace(own))
             } catch {
                 batch.part(at: position).fail(error)

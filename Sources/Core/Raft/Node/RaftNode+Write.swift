@@ -85,39 +85,41 @@ extension RaftNode {
     ///
     /// - Parameters:
     ///   - command: What every member applies.
+    ///   - key: An idempotency key of 1 to 255 bytes. For ``Configuration/keyLifetime``, the program's further writes with
+    ///     that key, at any member, are not applied and get this one's output. So the call is safe to repeat after any error.
     ///   - timeout: How long to keep trying.
     /// - Throws: An error whose ``RaftError/outcome`` covers all attempts. If it is unknown, the command may have been
     ///   applied or may be later, but never twice.
     ///   - ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/cancelled``, ``RaftError/Code/stopped``, or
     ///     ``RaftError/Code/notLeader`` at a node that was removed.
     ///   - ``RaftError/Code/tooLarge``, ``RaftError/Code/corrupt``, ``RaftError/Code/unsupportedByMembers``,
-    ///     ``RaftError/Code/outOfSpace``: the command was refused.
+    ///     ``RaftError/Code/outOfSpace``, ``RaftError/Code/keyReused``, ``RaftError/Code/noMemory``: the command was refused.
     ///   - ``RaftError/Code/leaderChanged``: the caller runs in ``whileLeader(_:)``, and that term has ended.
     ///   - ``RaftError/Code/invalidConfiguration``: the output has another type than those above.
     ///   - ``RaftError/Code/outcomeUnknown``, ``RaftError/Code/replyDropped``, ``RaftError/Code/sessionExpired``: a reply
     ///     was lost, and no session has it. `docs/reference/cluster.md` says when that can happen.
     @discardableResult
     public func write(
-        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+        _ command: Machine.Command, key: String? = nil, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> Machine.Output {
-        try await write(command, timeout: timeout, entry: nil)
+        try await write(command, key: header(of: key, command), timeout: timeout, entry: nil)
     }
 
     /// `write` for an `apply` that returns a `Result`. The compiler warns if the caller ignores it.
     public func write<Success, Failure>(
-        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+        _ command: Machine.Command, key: String? = nil, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> Machine.Output where Machine.Output == Result<Success, Failure> {
-        try await write(command, timeout: timeout, entry: nil)
+        try await write(command, key: header(of: key, command), timeout: timeout, entry: nil)
     }
 
     /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
     /// ``ReadConsistency/atLeast(_:)``, or use it as a fencing token. ``NodeStatus/lastApplied`` is no substitute,
     /// because it can lag behind an acknowledged write, even on the leader.
     public func writeWithID(
-        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout
+        _ command: Machine.Command, key: String? = nil, timeout: Duration = RaftNode.defaultTimeout
     ) async throws(RaftError) -> (output: Machine.Output, id: LogID) {
         let entry = AppliedEntry()
-        let output = try await write(command, timeout: timeout, entry: entry)
+        let output = try await write(command, key: header(of: key, command), timeout: timeout, entry: entry)
         guard let id = entry.id else {
             throw RaftError(
                 .replyDropped,
@@ -127,12 +129,19 @@ extension RaftNode {
         return (output, id)
     }
 
+    @inline(__always)
+    private func header(of key: String?, _ command: Machine.Command) throws(RaftError) -> KeyHeader? {
+        guard let key else { return nil }
+        return try KeyHeader(key, of: nil, for: command)
+    }
+
     func write(
-        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?
+        _ command: Machine.Command, key: KeyHeader?, timeout: Duration, entry: AppliedEntry?
     ) async throws(RaftError) -> Machine.Output {
-        if let engine { return try await engine.write(command, timeout: timeout, entry: entry) }
+        if let engine { return try await engine.write(command, key: key, timeout: timeout, entry: entry) }
         try checkCancellation()
-        let write = try beginWrite(command, timeout: timeout, entry: entry, term: TermFence.term(for: mailbox))
+        let write = try beginWrite(
+            command, key: key, timeout: timeout, entry: entry, term: TermFence.term(for: mailbox))
         await write.untilEnded()
         // The program's decoder runs in the caller's task, where it delays nobody else.
         return try output(in: reply(to: write))
@@ -140,15 +149,16 @@ extension RaftNode {
 
     /// `write` without a task. `completion` is called once, on any thread.
     package func write(
-        _ command: Machine.Command, timeout: Duration = RaftNode.defaultTimeout, wantsID: Bool = false,
+        _ command: Machine.Command, key: KeyHeader? = nil, timeout: Duration = RaftNode.defaultTimeout,
+        wantsID: Bool = false,
         completion: @escaping @Sendable (Result<(output: Machine.Output, id: LogID?), RaftError>) -> Void
     ) {
         if let engine {
-            return engine.write(command, for: nil, timeout: timeout, wantsID: wantsID, completion: completion)
+            return engine.write(command, for: nil, key: key, timeout: timeout, wantsID: wantsID, completion: completion)
         }
         let entry = wantsID ? AppliedEntry() : nil
         do {
-            _ = try beginWrite(command, timeout: timeout, entry: entry) { [self] write in
+            _ = try beginWrite(command, key: key, timeout: timeout, entry: entry) { [self] write in
                 completion(Result { () throws(RaftError) in (try output(in: reply(to: write)), entry?.id) })
             }
         } catch {

@@ -77,10 +77,7 @@ extension RaftNode {
             guard status.applicationVersion < version else { return nil }
             // Before its first commit, a cluster has yet to record its versions.
             guard status.commitIndex > 0, (status.configuration?.policy.applicationVersion ?? 0) < version else {
-                return RaftError(
-                    .notLeader,
-                    "node \(status.id) does not know yet whether configuration \(status.configurationID) is committed; try again soon",
-                    leader: status.leader?.id == status.id ? nil : status.leader)
+                return status.uncommittedConfiguration
             }
             let advice =
                 settings.raisesClusterVersion
@@ -91,5 +88,15 @@ extension RaftNode {
                 "the command needs version \(version) of the program on every member, and the cluster uses version \(status.applicationVersion); \(advice)"
             )
         }
+    }
+}
+
+extension NodeStatus {
+    /// The refusal of a command that needs the versions of a configuration which may not be committed.
+    var uncommittedConfiguration: RaftError {
+        RaftError(
+            .notLeader,
+            "node \(id) does not know yet whether configuration \(configurationID) is committed; try again soon",
+            leader: leader?.id == id ? nil : leader)
     }
 }

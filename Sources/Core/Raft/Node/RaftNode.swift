@@ -78,6 +78,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         if let choice = Machine.engineChoice {
             self.init(over: try choice.type.make(configuration, machine, given))
         } else {
+            var configuration = configuration
+            configuration.environment.useSystemClockForKeys()
             try self.init(configuration, machine, given)
         }
     }

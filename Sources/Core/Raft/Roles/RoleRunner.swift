@@ -38,8 +38,8 @@ final class RoleRunner<Rules: RoleRules> {
         _ rules: inout Rules, _ state: inout NodeState, _ effects: inout Effects, _ messages: inout [Message],
         _ now: Instant
     ) -> NextRole? {
-        state.settings.environment.clocks?.prepare(&messages, &state, isLeader: Rules.self == LeaderRules.self)
         state.now = now
+        state.settings.environment.clocks?.prepare(&messages, &state, isLeader: Rules.self == LeaderRules.self)
         let before = StepInvariants(state)
         var transition = Transition.stay
         // Messages that the previous role left unanswered come first.

@@ -346,6 +346,7 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         }
         var front = SnapshotFront(sessions: isEmpty ? SessionTable() : sessions.table)
         if !isEmpty { front.shapes = seals.encodedShapes }
+        front.keys = sessions.keys.encoded
         if clusterVersion >= .seals, !settings.environment.isRecovery {
             front.seals = seals.encoded(through: lastApplied, hasMessages: takeSentMessages != nil)
         }
@@ -421,15 +422,16 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
         let front = try contents.takeFront()
         seals.noteShapes(in: front, settings)
         let table = front.sessions
+        let keys = try WriteKeys(decoding: front.keys)
         // The rows are a copy of every reply.
-        let records = Machine.sessions == .kept ? table.records : []
+        let records = Machine.sessions == .kept ? table.records + keys.rows : []
         try CodingMode(storedAt: contents.clusterVersion).run {
             try traps.runOnState(.restoringState) {
                 try machine.restore(&contents, through: last, sessions: records)
             }
         }
         localProperties.restore(&machine)
-        sessions.restore(table, through: last.index, isStart: isStart)
+        sessions.restore(table, keys, through: last.index, isStart: isStart)
         try seals.restore(front.seals, through: last.index, in: self)
     }
 

@@ -108,7 +108,10 @@ extension EntryBatch {
         if kind(at: position) == .command { return (id, payload) }
         guard next < applying.count, applying[next] == id.index else { return nil }
         next += 1
-        return (id, payload.dropFirst(SessionRequest.headerSize))
+        let headerSize = storage.withUnsafeBytes {
+            EntryKind.sessionCommand.headerSize(of: UnsafeRawBufferPointer(rebasing: $0[payload]))
+        }
+        return (id, payload.dropFirst(headerSize))
     }
 }
 

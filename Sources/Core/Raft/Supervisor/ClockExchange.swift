@@ -15,9 +15,11 @@ package protocol CommandClock: Sendable {
 package final class ClockExchange: Sendable {
     private let read: @Sendable () -> Int64
     private let clock: (any CommandClock)?
+    /// For the time of idempotency keys. Made for the first reading.
+    private let members = Locked<MemberClocks?>(nil)
 
     /// - Parameters:
-    ///   - clock: nil for a member that never leads.
+    ///   - clock: nil unless the member gives a time to every command.
     ///   - read: returns the wall clock in nanoseconds since 1970.
     package init(for clock: (any CommandClock)? = nil, read: @escaping @Sendable () -> Int64) {
         self.clock = clock
@@ -33,19 +35,39 @@ package final class ClockExchange: Sendable {
                 case .vote, .heartbeat: messages[at] = .peer(.request(request, reply: Path(path, read)))
                 default: break
                 }
-            case .peer(.reply(.vote(let reply), let member)): heard(reply.wallClock, from: member)
-            case .peer(.reply(.heartbeat(let reply), let member)): heard(reply.wallClock, from: member)
+            case .peer(.reply(.vote(let reply), let member)): heard(reply.wallClock, from: member, state)
+            case .peer(.reply(.heartbeat(let reply), let member)): heard(reply.wallClock, from: member, state)
             default: break
             }
         }
-        guard isLeader, let configuration = state.membership.current else { return }
-        clock?.lead(state.currentTerm, voters: VoterQuorum(configuration))
-        for at in state.inbox.indices { stamp(&state.inbox[at]) }
-        for at in messages.indices { stamp(&messages[at]) }
+        guard isLeader else { return }
+        if let clock {
+            guard let configuration = state.membership.current else { return }
+            clock.lead(state.currentTerm, voters: VoterQuorum(configuration))
+            for at in state.inbox.indices { stamp(&state.inbox[at]) }
+            for at in messages.indices { stamp(&messages[at]) }
+        }
+        for at in state.inbox.indices where state.inbox[at].hasKeys {
+            let time = agreedTime(state)
+            state.inbox[at].setTimeOfKeys(time)
+        }
+        for at in messages.indices where messages[at].hasKeys { messages[at].setTimeOfKeys(agreedTime(state)) }
     }
 
-    private func heard(_ reading: Int64, from member: NodeID) {
-        clock?.heard(reading == 0 ? nil : reading, from: member)
+    /// One clock that is ahead must not make keys expire early.
+    private func agreedTime(_ state: borrowing NodeState) -> LeaderTime? {
+        guard let configuration = state.membership.current else { return nil }
+        let clocks = members.withLock { $0 } ?? MemberClocks(of: state.me)
+        return clocks.agreed(by: VoterQuorum(configuration), own: LeaderTime(nanoseconds: read()), now: state.now)
+    }
+
+    private func heard(_ reading: Int64, from member: NodeID, _ state: borrowing NodeState) {
+        let reading = reading == 0 ? nil : reading
+        clock?.heard(reading, from: member)
+        members.withLock { [me = state.me, now = state.now] members in
+            if members == nil { members = MemberClocks(of: me) }
+            members?.note(reading.map(LeaderTime.init(nanoseconds:)), of: member, now: now)
+        }
     }
 
     private func stamp(_ message: inout Message) {
@@ -54,9 +76,9 @@ package final class ClockExchange: Sendable {
         else { return }
         // Leaves `proposal` as the only owner of the payload, which would otherwise be copied.
         message = .local(.tick)
-        let headerSize = proposal.kind == .command ? 0 : SessionRequest.headerSize
         for position in 0..<(proposal.ends?.count ?? 1) {
-            let command = proposal.range(at: position).dropFirst(headerSize)
+            let entry = proposal.range(at: position)
+            let command = entry.dropFirst(proposal.kind.headerSize(of: proposal.payload[entry]))
             clock?.stamp(&proposal.payload, at: command)
         }
         message = .client(.propose(proposal))
@@ -85,5 +107,27 @@ package final class ClockExchange: Sendable {
             default: path.send(reply)
             }
         }
+    }
+}
+
+extension Message {
+    /// Whether it proposes a command with an idempotency key.
+    fileprivate var hasKeys: Bool {
+        guard case .client(.propose(let proposal)) = self, proposal.kind == .sessionCommand else { return false }
+        var found = false
+        proposal.forEachPayload { if KeyHeader.begins($0) { found = true } }
+        return found
+    }
+
+    fileprivate mutating func setTimeOfKeys(_ time: LeaderTime?) {
+        guard case .client(.propose(var proposal)) = self, proposal.group == nil else { return }
+        // Leaves `proposal` as the only owner of the payload.
+        self = .local(.tick)
+        for position in 0..<proposal.entryCount {
+            let entry = proposal.range(at: position)
+            guard KeyHeader.begins(proposal.payload[entry]) else { continue }
+            KeyHeader.setTime(time, in: &proposal.payload, at: entry.lowerBound)
+        }
+        self = .client(.propose(proposal))
     }
 }

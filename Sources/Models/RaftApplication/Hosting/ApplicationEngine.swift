@@ -185,7 +185,10 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
     package var agendaStatus: AgendaStatus? { scheduler.status }
 
     /// The application's metrics. Those of its scheduler are 0 unless this node leads.
-    package var gauges: [String: Double] { scheduler.gauges.merging(stateSize?.gauges ?? [:]) { $1 } }
+    package var gauges: [String: Double] {
+        scheduler.gauges.merging(stateSize?.gauges ?? [:]) { $1 }.merging(
+            raft.sessionCounts.keyGauges, uniquingKeysWith: +)
+    }
 }
 
 extension RaftNode where Machine: ReplicatedApplication {

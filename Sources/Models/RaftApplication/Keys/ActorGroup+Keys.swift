@@ -13,9 +13,7 @@ struct KeyedMessage: Sendable {
 
 extension MessageKey {
     init(checking text: String, seconds: UInt32) throws(RaftError) {
-        guard (1...255).contains(text.utf8.count) else {
-            throw RaftError(.invalidConfiguration, "the key has \(text.utf8.count) bytes; it must have 1 to 255")
-        }
+        try KeyHash.check(text)
         self.init(text: text, seconds: seconds)
     }
 }

@@ -334,13 +334,17 @@ struct  Raft__Client__V1__ProposeRequest
    */
   protobuf_c_boolean wants_id;
   /*
+   * For ProposeWithKey only: an idempotency key of 1 to 255 bytes of UTF-8.
+   */
+  ProtobufCBinaryData key;
+  /*
    * Whether a node that is not the leader forwards the request to it.
    */
   protobuf_c_boolean forward;
 };
 #define RAFT__CLIENT__V1__PROPOSE_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_request__descriptor) \
-    , {0,NULL}, NULL, 0, 0 }
+    , {0,NULL}, NULL, 0, {0,NULL}, 0 }
 
 
 struct  Raft__Client__V1__ProposeResponse

@@ -12,8 +12,11 @@ package struct ProposeRequest: Hashable, Sendable {
     package var forwards: Bool
     /// Whether the response should name the entry that has applied the command.
     package var wantsID: Bool
+    /// Empty except in a call of `proposeWithKey`.
+    package var key: [UInt8]
 
-    package init(command: [UInt8], session: SessionRequest?, forwards: Bool, wantsID: Bool = false) {
+    package init(command: [UInt8], session: SessionRequest?, forwards: Bool, wantsID: Bool = false, key: [UInt8] = []) {
+        self.key = key
         self.command = command
         self.session = session
         self.forwards = forwards
@@ -33,7 +36,10 @@ package struct ProposeRequest: Hashable, Sendable {
         return withUnsafeMutablePointer(to: &fields) { fields in
             ProtobufCodec.lending(command) { command in
                 (message.command, message.session) = (command, session == nil ? nil : fields)
-                return ProtobufCodec.encode(message)
+                return ProtobufCodec.lending(key) { key in
+                    message.key = key
+                    return ProtobufCodec.encode(message)
+                }
             }
         }
     }
@@ -44,7 +50,8 @@ package struct ProposeRequest: Hashable, Sendable {
         ) {
             ProposeRequest(
                 command: ProtobufCodec.bytes($0.pointee.command), session: SessionRequest($0.pointee.session),
-                forwards: $0.pointee.forward != 0, wantsID: $0.pointee.wants_id != 0)
+                forwards: $0.pointee.forward != 0, wantsID: $0.pointee.wants_id != 0,
+                key: ProtobufCodec.bytes($0.pointee.key))
         }
     }
 }

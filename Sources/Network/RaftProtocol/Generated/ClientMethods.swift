@@ -52,6 +52,8 @@ package enum ClientMethods {
         id: 33, name: "raft.client.v1.KeyValue/WatchWithOptions", purpose: .client, roles: [.client, .clientRead])
     package static let propose = Method(
         id: 23, name: "raft.client.v1.Machine/Propose", purpose: .client, roles: [.client])
+    package static let proposeWithKey = Method(
+        id: 60, name: "raft.client.v1.Machine/ProposeWithKey", purpose: .client, roles: [.client])
     package static let ask = Method(
         id: 24, name: "raft.client.v1.Machine/Ask", purpose: .client, roles: [.client, .clientRead])
     package static let awaitChange = Method(
@@ -176,6 +178,9 @@ package enum ClientMethods {
             response: "raft.client.v1.WatchResponse"),
         .init(
             method: propose, kind: .unary, request: "raft.client.v1.ProposeRequest",
+            response: "raft.client.v1.ProposeResponse"),
+        .init(
+            method: proposeWithKey, kind: .unary, request: "raft.client.v1.ProposeRequest",
             response: "raft.client.v1.ProposeResponse"),
         .init(method: ask, kind: .unary, request: "raft.client.v1.AskRequest", response: "raft.client.v1.AskResponse"),
         .init(

@@ -49,13 +49,7 @@ public struct ActorReference<Service: ActorService, Target: ReplicatedActor>: Se
                 throw RaftClientError(.outcomeUnknown, error.message)
             }
         } catch {
-            var error = error
-            // A quarantine refuses the message before its key is looked up.
-            if key != nil, error.code == .refused, error.reason == .held {
-                error = RaftClientError(
-                    .outcomeUnknown, "an earlier message with this key may have been applied; \(error.message)",
-                    reason: .held)
-            }
+            let error = key == nil ? error : error.withKey(of: "message")
             throw error.about(ActorNames.message(Message.name, to: Target.kind, id))
         }
     }

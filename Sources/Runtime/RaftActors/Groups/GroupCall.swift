@@ -10,7 +10,10 @@ struct GroupCall: Sendable {
 
     /// Whether it is a client's command, or begins a session for one.
     var isWrite: Bool {
-        [ClientMethods.propose.id, ClientMethods.proposeBatch.id, ClientMethods.registerSession.id].contains(
+        [
+            ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.proposeBatch.id,
+            ClientMethods.registerSession.id,
+        ].contains(
             call.method.id)
     }
 

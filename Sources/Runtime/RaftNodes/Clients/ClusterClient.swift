@@ -74,20 +74,25 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 
     /// Applies a command once, and returns its output: a `ReplicatedOutput`, `Void`, a `Codable` value or a `Result` of these.
     ///
+    /// `key` is an idempotency key of 1 to 255 bytes. For the nodes' `Configuration.keyLifetime`, this caller's further writes
+    /// with that key are not applied, and get the first one's output. So the call is safe to repeat after any error.
+    ///
     /// - Throws: `RaftClientError.Code.outcomeUnknown` if no result arrived in time, but the command may be applied. After
-    ///   any other error it had no effect. `RaftClientError.Code.refused` for any other type of output.
+    ///   any other error it had no effect. `RaftClientError.Code.refused` for any other type of output, or if the key was
+    ///   used for another command.
     @discardableResult
-    public func write(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
+    public func write(_ command: Machine.Command, key: String? = nil, timeout: Duration? = nil)
+        async throws(RaftClientError)
         -> Machine.Output
     {
-        try await written(command, timeout)
+        try await written(command, key, timeout)
     }
 
     /// `write` for a state machine whose `apply` returns a `Result`. The compiler warns if it is ignored.
-    public func write<Success, Failure>(_ command: Machine.Command, timeout: Duration? = nil)
+    public func write<Success, Failure>(_ command: Machine.Command, key: String? = nil, timeout: Duration? = nil)
         async throws(RaftClientError) -> Machine.Output where Machine.Output == Result<Success, Failure>
     {
-        try await written(command, timeout)
+        try await written(command, key, timeout)
     }
 
     /// Like `write`, and also returns the id of the entry that has applied the command. Pass its index to
@@ -95,7 +100,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     ///
     /// - Throws: the errors of `write`. A member before 0.9.0 applies the command but cannot name the entry; the code is then
     ///   `RaftClientError.Code.outcomeUnknown`.
-    public func writeWithID(_ command: Machine.Command, timeout: Duration? = nil) async throws(RaftClientError)
+    public func writeWithID(_ command: Machine.Command, key: String? = nil, timeout: Duration? = nil)
+        async throws(RaftClientError)
         -> (output: Machine.Output, id: LogID)
     {
         guard let outputs else { throw Self.uncodableOutput }
@@ -103,7 +109,14 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
         let result: (output: [UInt8], id: LogID)
-        do { result = try await router.writeWithID(command: bytes, timeout: timeout, trace: span?.context) } catch {
+        do throws(RaftClientError) {
+            result =
+                if let key {
+                    try await router.write(command: bytes, key: key, timeout: timeout, trace: span?.context)
+                } else {
+                    try await router.writeWithID(command: bytes, timeout: timeout, trace: span?.context)
+                }
+        } catch {
             span?.end(failure: error.message)
             throw error.noted()
         }
@@ -111,9 +124,10 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         return (try Self.output(in: result.output, outputs), result.id)
     }
 
-    private func written(_ command: Machine.Command, _ timeout: Duration?) async throws(RaftClientError)
+    private func written(_ command: Machine.Command, _ key: String?, _ timeout: Duration?) async throws(RaftClientError)
         -> Machine.Output
     {
+        if let key { return try await writeWithID(command, key: key, timeout: timeout).output }
         guard let outputs else { throw Self.uncodableOutput }
         let span = tracer?.begin(ClientMethods.propose.name)
         var bytes: [UInt8] = []

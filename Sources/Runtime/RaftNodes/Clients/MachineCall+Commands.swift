@@ -96,12 +96,24 @@ extension MachineCall {
     private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool, wantsIDs: Bool) {
         guard call.method.id == ClientMethods.proposeBatch.id else {
             let request = try ProposeRequest(decoding: call.request)
-            let command = ReceivedCommand(command: ([0] + request.command).dropFirst(), session: request.session)
+            let command = ReceivedCommand(
+                command: ([0] + request.command).dropFirst(), session: request.session, key: try key(in: request))
             return ([command], request.forwards, request.wantsID)
         }
         let batch = try ProposeBatchRequest(decoding: call.request)
         let commands = zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }
         return (commands, false, batch.wantsIDs)
+    }
+
+    private func key(in request: ProposeRequest) throws(RPCStatus) -> String? {
+        guard call.method.id == ClientMethods.proposeWithKey.id else {
+            guard request.key.isEmpty else { throw RPCStatus(refusing: "a command with a key needs ProposeWithKey") }
+            return nil
+        }
+        let text = String(decoding: request.key, as: UTF8.self)
+        // Otherwise two keys could become the same text.
+        guard text.utf8.elementsEqual(request.key) else { throw RPCStatus(refusing: "the key is not UTF-8") }
+        return text
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.
@@ -113,10 +125,15 @@ extension MachineCall {
             throw status(for: error, detail: TrapSubject(request.command, of: Machine.Command.self).text)
         }
         if let refusal = node.admissionRefusal(of: command) { throw RPCStatus(refusal) }
-        let encoded = EncodedCommand(
+        var encoded = EncodedCommand(
             slice: try encode(command, decodedFrom: request.command, in: &buffer),
             requiredVersion: command.requiredVersion,
             session: request.session)
+        if let key = request.key {
+            do throws(RaftError) { encoded.key = try KeyHeader(key, of: caller, for: command) } catch {
+                throw RPCStatus(error)
+            }
+        }
         decoded?.append(command)
         return encoded
     }
@@ -146,6 +163,7 @@ private struct ReceivedCommand {
     /// As in the log, a program's decoder gets a slice that does not begin at index 0.
     let command: ArraySlice<UInt8>
     let session: SessionRequest?
+    var key: String?
 }
 
 extension Responder {

@@ -35,7 +35,7 @@ package final class MachineService<Machine: StateMachine>: Sendable {
     package func serve(_ call: ServerCall, on node: any ServingEngine<Machine>, group: String = "", loop: any Loop) {
         let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
-        case ClientMethods.propose.id, ClientMethods.proposeBatch.id:
+        case ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.proposeBatch.id:
             loop.post(Block { own.failing { try own.propose() } })
         case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
             loop.post(Block { own.failing { try own.ask() } })
@@ -48,7 +48,8 @@ package final class MachineService<Machine: StateMachine>: Sendable {
 extension ClientMethods {
     /// The methods of ``MachineService``.
     package static let ofMachines = [
-        propose, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession, closeSession,
+        propose, proposeWithKey, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession,
+        closeSession,
     ]
 }
 

@@ -26,7 +26,7 @@ struct Responder: Sendable {
     ///   - result: called in order. Each result is counted in the caller's memory before the next one is made.
     func respond(count: Int, at index: LogIndex = 0, _ result: (_ position: Int) -> CallResult) {
         switch call.method.id {
-        case ClientMethods.propose.id:
+        case ClientMethods.propose.id, ClientMethods.proposeWithKey.id:
             answer(result(0)) { ProposeResponse(output: $0, id: entries.first?.id).encoded() }
         case ClientMethods.ask.id, ClientMethods.awaitChange.id:
             answer(result(0)) { AskResponse(answer: $0, index: index).encoded() }

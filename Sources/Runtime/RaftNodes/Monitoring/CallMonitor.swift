@@ -40,7 +40,7 @@ package final class CallMonitor: Sendable {
     func observe(_ call: ServerCall) -> ObservedCall? {
         var trace: TraceContext?
         switch call.method.id {
-        case ClientMethods.propose.id, ClientMethods.ask.id:
+        case ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.ask.id:
             if tracer != nil, let span = TraceField.split(call.request)?.span, span.isSampled { trace = span }
         case ClientMethods.proposeBatch.id, ClientMethods.askBatch.id: break
         default: return nil

@@ -44,7 +44,7 @@ extension StateMachine {
 }
 
 extension PlainEngine: ServingEngine {
-    package var gauges: [String: Double] { [:] }
+    package var gauges: [String: Double] { raft.sessionCounts.keyGauges }
     package var problem: String? { nil }
     package var batchReceiver: (any BatchReceiver)? { nil }
     package var actorNode: (any ActorNode)? { nil }
@@ -59,6 +59,11 @@ extension PlainEngine: ServingEngine {
         completion: @escaping @Sendable (Result<[MessageDemand], RaftError>) -> Void
     ) { completion(.success(commands.map { _ in .change })) }
 
-    package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices { MachineServices() }
+    package func adminServices(_ shared: SharedServices, scope: String) -> MachineServices {
+        var services = MachineServices()
+        services.gauges = { self.gauges }
+        return services
+    }
+
     package static func unfinishedEffects(of machine: Machine) -> [(effect: Any, id: EffectID)] { [] }
 }

@@ -5,7 +5,7 @@ internal import RaftApplication
 struct SimulatedMember<Machine: StateMachine> {
     typealias Written = (output: Machine.Output, id: LogID?)
     typealias Write = (
-        Machine.Command, _ caller: String?, _ timeout: Duration, _ wantsID: Bool,
+        Machine.Command, _ key: String?, _ caller: String?, _ timeout: Duration, _ wantsID: Bool,
         _ completion: @escaping @Sendable (Result<Written, RaftError>) -> Void
     ) -> Void
     typealias Read = (
@@ -47,9 +47,16 @@ extension SimulatedMember {
         programNode = program
         loop = parts.loops.loop
         state = engine.state
-        write = { [canWrite = Self.canWrite] command, caller, timeout, wantsID, completion in
-            if canWrite || wantsID {
-                return engine.write(command, for: caller, timeout: timeout, wantsID: wantsID, completion: completion)
+        write = { [canWrite = Self.canWrite] command, key, caller, timeout, wantsID, completion in
+            if canWrite || wantsID || key != nil {
+                var header: KeyHeader?
+                do throws(RaftError) {
+                    if let key { header = try KeyHeader(key, of: caller, for: command) }
+                } catch {
+                    return completion(.failure(error))
+                }
+                return engine.write(
+                    command, for: caller, key: header, timeout: timeout, wantsID: wantsID, completion: completion)
             }
             engine.propose(command, for: caller, options: ProposalOptions(timeout: timeout)) { result in
                 completion(result.map { (output: $0, id: nil) })

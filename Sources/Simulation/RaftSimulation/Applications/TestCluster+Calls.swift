@@ -10,29 +10,30 @@ extension TestCluster {
     ///
     /// - Parameters:
     ///   - command: what every member applies.
+    ///   - key: an idempotency key, which belongs to the caller.
     ///   - caller: the identity of a client, such as `raft://test/client/ann`. The rules in ``clients`` apply to it, and an
     ///     application sees it as `ApplicationContext.caller`. Nil for the program's own command.
     ///   - timeout: how long to keep trying, in simulated time.
     /// - Throws: `RaftError.Code.notAuthorized` if the rules refuse the command, or the errors of `RaftNode.write`.
     @discardableResult
     public func write(
-        _ command: Machine.Command, as caller: String? = nil, timeout: Duration = .seconds(30)
+        _ command: Machine.Command, key: String? = nil, as caller: String? = nil, timeout: Duration = .seconds(30)
     ) throws -> Machine.Output {
-        try write(command, as: caller, timeout: timeout, wantsID: false).output
+        try write(command, key: key, as: caller, timeout: timeout, wantsID: false).output
     }
 
     /// `write` for an `apply` that returns a `Result`. The compiler warns if the test ignores it.
     public func write<Success, Failure>(
-        _ command: Machine.Command, as caller: String? = nil, timeout: Duration = .seconds(30)
+        _ command: Machine.Command, key: String? = nil, as caller: String? = nil, timeout: Duration = .seconds(30)
     ) throws -> Machine.Output where Machine.Output == Result<Success, Failure> {
-        try write(command, as: caller, timeout: timeout, wantsID: false).output
+        try write(command, key: key, as: caller, timeout: timeout, wantsID: false).output
     }
 
     /// Like `write`, and also returns the id of the entry that has applied the command.
     public func writeWithID(
-        _ command: Machine.Command, as caller: String? = nil, timeout: Duration = .seconds(30)
+        _ command: Machine.Command, key: String? = nil, as caller: String? = nil, timeout: Duration = .seconds(30)
     ) throws -> (output: Machine.Output, id: LogID) {
-        let written = try write(command, as: caller, timeout: timeout, wantsID: true)
+        let written = try write(command, key: key, as: caller, timeout: timeout, wantsID: true)
         guard let id = written.id else {
             throw RaftError(
                 .replyDropped, "the command was applied, but the leader has not named its entry", outcome: .unknown)
@@ -41,16 +42,16 @@ extension TestCluster {
     }
 
     private func write(
-        _ command: Machine.Command, as caller: String?, timeout: Duration, wantsID: Bool
+        _ command: Machine.Command, key: String?, as caller: String?, timeout: Duration, wantsID: Bool
     ) throws -> SimulatedMember<Machine>.Written {
         if let clients, let caller {
             try applying(clients, to: caller) { try clients.admit(command, from: $0, in: "") }
         }
         guard SimulatedMember<Machine>.canWrite else {
-            return try callLeader(within: timeout) { $0.write(command, caller, timeout, wantsID, $1) }
+            return try callLeader(within: timeout) { $0.write(command, key, caller, timeout, wantsID, $1) }
         }
         let member = try chooseMember()
-        return try result(within: timeout) { member.write(command, caller, timeout, wantsID, $0) }.get()
+        return try result(within: timeout) { member.write(command, key, caller, timeout, wantsID, $0) }.get()
     }
 
     /// Reads the state machine. It calls `RaftNode.query` at a member that the seed chooses.

@@ -66,7 +66,7 @@ extension TestCluster {
             let member = candidates.compactMap { guest.members[$0.id] }.randomElement(using: &random)
             if let member, let command = command(&random) {
                 openCount.withLock { $0 += 1 }
-                member.write(command, nil, timeout, false) { result in
+                member.write(command, nil, nil, timeout, false) { result in
                     openCount.withLock { $0 -= 1 }
                     guard case .success(let written) = result else { return }
                     acknowledged.withLock { $0.append((command, written.output)) }

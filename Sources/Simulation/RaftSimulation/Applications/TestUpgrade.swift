@@ -80,7 +80,7 @@ extension SimulatedMember {
             }
             old.query(consistency, timeout, read, failure)
         }
-        write = { command, caller, timeout, wantsID, done in
+        write = { command, key, caller, timeout, wantsID, done in
             guard command.requiredVersion <= version else {
                 let reason = "the command needs version \(command.requiredVersion), and a member runs \(version)"
                 return done(.failure(RaftError(.unsupportedByMembers, reason)))
@@ -88,7 +88,7 @@ extension SimulatedMember {
             var bytes: [UInt8] = []
             command.encode(into: &bytes)
             do {
-                old.write(try Old.Command(decoding: bytes[...]), caller, timeout, wantsID) { result in
+                old.write(try Old.Command(decoding: bytes[...]), key, caller, timeout, wantsID) { result in
                     done(result.flatMap { written in Self.output(written.output).map { (output: $0, id: written.id) } })
                 }
             } catch {

@@ -94,12 +94,13 @@ package enum OfflineReplay {
         let stored = try contents.takeFront()
         let sessions = stored.sessions
         let rules = CodingMode(storedAt: contents.clusterVersion)
-        try rules.run { try machine.restore(&contents, through: snapshot.manifest.last, sessions: sessions.records) }
+        let rows = try sessions.records + WriteKeys(decoding: stored.keys).rows
+        try rules.run { try machine.restore(&contents, through: snapshot.manifest.last, sessions: rows) }
         // Read what the state machine has left unread: the checksum of the whole is verified at the end.
         while try contents.next() != nil {}
         var manifest = snapshot.manifest
         guard let writer else { return manifest }
-        let front = SnapshotFront(sessions: sessions, shapes: stored.shapes).encoded
+        let front = SnapshotFront(sessions: sessions, shapes: stored.shapes, keys: stored.keys).encoded
         if !front.isEmpty { try writer.write(front[...]) }
         try rules.run { try machine.snapshot().write { try writer.write($0) } }
         manifest.sessionBytes = UInt64(front.count)

@@ -5,6 +5,8 @@ package struct EncodedCommand: Sendable {
     package var bytes: ArraySlice<UInt8>
     package var requiredVersion: UInt32
     package var session: SessionRequest?
+    /// Needs a session.
+    package var key: KeyHeader?
     /// Whether the caller can use ``EncodedReply/stored(_:)``.
     package var takesStoredReply = true
     /// The command's span, if it differs from that of its batch.
@@ -23,9 +25,13 @@ package struct EncodedCommand: Sendable {
     }
 
     var kind: EntryKind { session == nil ? .command : .sessionCommand }
-    var payloadBytes: Int { (session == nil ? 0 : SessionRequest.headerSize) + envelope.count + bytes.count }
+    var payloadBytes: Int {
+        let headerSize = (key == nil ? 0 : KeyHeader.size) + (session == nil ? 0 : SessionRequest.headerSize)
+        return headerSize + envelope.count + bytes.count
+    }
 
     func appendPayload(to payload: inout [UInt8]) {
+        key?.encode(into: &payload)
         session?.encode(into: &payload)
         payload += envelope
         payload += bytes

@@ -50,9 +50,8 @@ struct Proposal: Sendable {
     /// Whether one of its commands, without the header of a session, meets a condition.
     func containsCommand(where condition: (ArraySlice<UInt8>) -> Bool) -> Bool {
         let (payload, ends) = commands
-        let headerSize = kind == .sessionCommand ? SessionRequest.headerSize : 0
         return (0..<entryCount).contains { position in
-            condition(payload[ends?.range(at: position) ?? payload.indices].dropFirst(headerSize))
+            condition(kind.command(in: payload[ends?.range(at: position) ?? payload.indices]))
         }
     }
 

@@ -9,10 +9,11 @@ extension NodeEngine {
     // MARK: Writes
 
     func write(
-        _ command: Served.Command, timeout: Duration, entry: AppliedEntry?
+        _ command: Served.Command, key: KeyHeader?, timeout: Duration, entry: AppliedEntry?
     ) async throws(RaftError) -> Served.Output {
         do {
-            let written = try await raft.write(admittedEntry(command, for: nil), timeout: timeout, entry: entry)
+            let written = try await raft.write(
+                admittedEntry(command, for: nil), key: key, timeout: timeout, entry: entry)
             return try output(in: written, for: nil)
         } catch {
             throw error.noted()
@@ -21,12 +22,12 @@ extension NodeEngine {
 
     /// `write` without a task. `completion` is called once, on any thread.
     package func write(
-        _ command: Served.Command, for caller: String?, timeout: Duration, wantsID: Bool,
+        _ command: Served.Command, for caller: String?, key: KeyHeader? = nil, timeout: Duration, wantsID: Bool,
         completion: @escaping @Sendable (Result<(output: Served.Output, id: LogID?), RaftError>) -> Void
     ) {
         let entry: Replicated.Command
         do { entry = try admittedEntry(command, for: caller) } catch { return completion(.failure(error)) }
-        raft.write(entry, timeout: timeout, wantsID: wantsID) { [self] result in
+        raft.write(entry, key: key, timeout: timeout, wantsID: wantsID) { [self] result in
             completion(
                 Result { () throws(RaftError) in
                     let written = try result.get()

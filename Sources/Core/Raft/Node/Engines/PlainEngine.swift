@@ -8,6 +8,8 @@ package final class PlainEngine<Machine: StateMachine>: NodeEngine {
         _ configuration: Configuration, on loop: any Loop, wallClock: @escaping @Sendable () -> Duration,
         logger: Logger, makeNode: (Configuration) throws(RaftError) -> RaftNode<Machine>
     ) throws(RaftError) {
+        var configuration = configuration
+        configuration.environment.clocks = ClockExchange { LeaderTime(sinceEpoch: wallClock()).nanoseconds }
         raft = try makeNode(configuration)
     }
 

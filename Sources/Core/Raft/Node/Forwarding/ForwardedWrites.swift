@@ -38,7 +38,7 @@ final class ForwardedWrites<Machine: StateMachine>: ForwardedWritesProtocol {
             var bytes = payload
             if request.kind == .sessionCommand {
                 _ = try SessionRequest(decoding: payload)
-                bytes = payload.dropFirst(SessionRequest.headerSize)
+                bytes = EntryKind.sessionCommand.command(in: payload)
             }
             if let refusal = traps?.refusal(of: bytes, for: Machine.self) { throw refusal }
             let command = try gate.codingMode.run { try Machine.Command(decoding: bytes) }

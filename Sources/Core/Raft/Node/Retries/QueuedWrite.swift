@@ -26,7 +26,7 @@ final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
 
     init(_ command: EncodedCommand, timeout: Duration = .zero, deadline: Instant, openCalls: OpenCalls? = nil) {
         self.command = command
-        size = command.bytes.count + SessionRequest.headerSize
+        size = command.bytes.count + SessionRequest.headerSize + (command.key == nil ? 0 : KeyHeader.size)
         self.timeout = timeout
         self.deadline = deadline
         self.openCalls = openCalls
@@ -73,6 +73,7 @@ final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
         if error.code == .outcomeUnknown, command.session == nil {
             message += ". It was not repeated: see \"Writes without a session\" in docs/reference/cluster.md"
         }
-        return error.with(message: message, outcome: isUnderWay || isInDoubt ? .unknown : .nothingHappened)
+        let final = error.with(message: message, outcome: isUnderWay || isInDoubt ? .unknown : .nothingHappened)
+        return command.key == nil ? final : final.forKeyedWrite
     }
 }

@@ -25,21 +25,21 @@ extension RaftNode {
     /// - Parameter completion: called once, on any thread, unless this method throws. Nil for a task.
     @inline(__always)
     func beginWrite(
-        _ command: Machine.Command, timeout: Duration, entry: AppliedEntry?, term: Term? = nil,
+        _ command: Machine.Command, key: KeyHeader?, timeout: Duration, entry: AppliedEntry?, term: Term? = nil,
         completion: (@Sendable (QueuedWrite) -> Void)? = nil
     ) throws(RaftError) -> QueuedWrite {
         let write: QueuedWrite
         let now = loop.now
         do throws(RaftError) {
             write = QueuedWrite(
-                try encodedWrite(command), timeout: timeout.bounded, deadline: now + timeout.bounded,
+                try encodedWrite(command, key: key), timeout: timeout.bounded, deadline: now + timeout.bounded,
                 openCalls: openCalls)
             // Each attempt checks the version, which may rise meanwhile.
             try check(timeout: timeout, requiredVersion: 0)
             guard openCalls.begin() else { throw stopped }
         } catch {
             writeCounter?.fail(error)
-            throw error
+            throw key == nil ? error : error.forKeyedWrite
         }
         write.count(in: writeCounter)
         write.term = term
@@ -64,11 +64,12 @@ extension RaftNode {
         return .failure(writes.withLock { $0.queue.end(write, with: write.ownError ?? stopped) })
     }
 
-    private func encodedWrite(_ command: Machine.Command) throws(RaftError) -> EncodedCommand {
+    private func encodedWrite(_ command: Machine.Command, key: KeyHeader?) throws(RaftError) -> EncodedCommand {
         guard outputCodec != nil else { throw OutputCodec<Machine.Output>.missing }
         let bytes = try encode(command, after: [])
         if let refusal = traps?.refusal(of: bytes[...], for: Machine.self) { throw refusal }
         var encoded = EncodedCommand(bytes, requiredVersion: command.requiredVersion, session: nil)
+        encoded.key = key
         encoded.trace = trace(ProposalOptions())?.span
         return encoded
     }

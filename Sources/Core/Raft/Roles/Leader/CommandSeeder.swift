@@ -8,12 +8,12 @@ extension Proposal {
     /// Call it just before the proposal enters the log. Only then is it known at which cluster version it does.
     mutating func seed(by seeder: any CommandSeeder, in term: Term) {
         guard kind == .command || kind == .sessionCommand else { return }
-        let headerSize = kind == .command ? 0 : SessionRequest.headerSize
         var seeded: [UInt8] = []
         seeded.reserveCapacity(payload.count + entryCount * MemoryLayout<SecretKey>.size)
         var seededEnds = ends
         for position in 0..<entryCount {
             let entry = payload[range(at: position)]
+            let headerSize = kind.headerSize(of: entry)
             seeded += entry.prefix(headerSize)
             seeder.append(entry.dropFirst(headerSize), to: &seeded, in: term)
             seededEnds?[position] = seeded.count

@@ -154,7 +154,7 @@ final class SealChecker {
 
     /// The values in a command may be private, so only its case is named.
     private static func name<Command: ReplicatedCommand>(of entry: Entry, as _: Command.Type) -> String {
-        let bytes = entry.payload.dropFirst(entry.kind == .sessionCommand ? SessionRequest.headerSize : 0)
+        let bytes = entry.kind.command(in: entry.payload)
         guard Command.commandHooks == nil, let command = try? Command(decoding: bytes),
             TypeField.Kind(of: Command.self) == .enumeration
         else { return TrapSubject(entry, of: Command.self).text }

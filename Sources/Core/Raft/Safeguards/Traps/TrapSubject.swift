@@ -61,8 +61,7 @@ package struct TrapSubject: Hashable, Sendable {
 
     /// Names the command of an entry in the same way.
     init(_ entry: Entry, of command: (some ReplicatedCommand).Type) {
-        let headerSize = entry.kind == .sessionCommand ? SessionRequest.headerSize : 0
-        self.init(entry.payload.dropFirst(headerSize), of: command)
+        self.init(entry.kind.command(in: entry.payload), of: command)
     }
 
     func isSame(_ other: TrapSubject) -> Bool { (activity, key, family) == (other.activity, other.key, other.family) }

@@ -14,6 +14,7 @@ struct PublishedSessions: Sendable {
 /// A run with entries of sessions takes three steps. The ``SessionTable`` decides which commands are new, the state machine
 /// applies only those, and their outputs are stored as the replies to later retries. The table is replicated state: it
 /// is part of each snapshot, and a state machine with files of its own stores its changes (``SessionSupport/kept``).
+/// The same goes for the ``WriteKeys``.
 ///
 /// This is a class because each call of a generic struct would look up its type at run time.
 final class AppliedSessions<Machine: StateMachine> {
@@ -25,6 +26,7 @@ final class AppliedSessions<Machine: StateMachine> {
     }
 
     private(set) var table = SessionTable()
+    private(set) var keys = WriteKeys()
     private var origin = Origin(index: 0, isStart: true)
     private var silences: [SessionID: SessionSilence] = [:]
     private var budget: SharedReplyBudget
@@ -73,21 +75,26 @@ final class AppliedSessions<Machine: StateMachine> {
     /// Loads the sessions that a state machine has in its own files.
     func load(from machine: inout Machine) throws(RaftError) {
         guard Machine.sessions == .kept else { return }
-        table = try keptTable(in: &machine)
+        (table, keys) = try keptTable(in: &machine)
         origin = Origin(index: machine.lastApplied?.index ?? 0, isStart: true)
         publish()
     }
 
-    private func keptTable(in machine: inout Machine) throws(RaftError) -> SessionTable {
-        do { return try SessionTable(try machine.keptSessions()) } catch {
+    private func keptTable(in machine: inout Machine) throws(RaftError) -> (SessionTable, WriteKeys) {
+        do {
+            var rows = try machine.keptSessions()
+            let keys = try WriteKeys(taking: &rows)
+            return (try SessionTable(rows), keys)
+        } catch {
             throw RaftError(error, or: .stateMachine, "the sessions could not be read: ")
         }
     }
 
     /// Takes over the sessions of a snapshot that the state machine has restored.
-    func restore(_ restored: SessionTable, through last: LogIndex, isStart: Bool) {
+    func restore(_ restored: SessionTable, _ restoredKeys: WriteKeys, through last: LogIndex, isStart: Bool) {
         // A leader of 0.8.0 sends a snapshot with state until it has recorded this node as a witness.
         table = isWitness && !hasSessions ? SessionTable() : restored
+        keys = restoredKeys
         table.keepsChanges = Machine.sessions == .kept
         origin = Origin(index: last, isStart: isStart)
         publish()
@@ -102,9 +109,10 @@ final class AppliedSessions<Machine: StateMachine> {
     ) throws -> SessionRun {
         // Set here, too: an empty state machine starts with a default table, in which this is false.
         table.keepsChanges = Machine.sessions == .kept
+        keys.keepsChanges = table.keepsChanges
         // After an error the table is replaced or never used again, so the run may stay open.
         table.beginRun()
-        var run = try SessionRun(entries, &table, isSupported: hasSessions)
+        var run = try SessionRun(entries, &table, &keys, isSupported: hasSessions, version: clusterVersion)
         let batch = CommandBatch<Machine.Command>(
             entries, applying: run.applying, failure: failedCommand, version: applicationVersion,
             clusterVersion: clusterVersion)
@@ -117,12 +125,14 @@ final class AppliedSessions<Machine: StateMachine> {
             if changes == nil {
                 record(outputs, of: &run, limitedFrom: firstLimited)
                 changes = table.takeChanges()
+                if !run.keyedSteps.isEmpty { changes? += keys.takeChanges() }
             }
             return changes ?? []
         }
         if changes == nil {
             record(outputs, of: &run, limitedFrom: firstLimited)
             _ = table.takeChanges()
+            _ = keys.takeChanges()
         }
         observe(run)
         return run
@@ -150,7 +160,12 @@ final class AppliedSessions<Machine: StateMachine> {
         let hashOfPairs = codec?.hashOfPairs
         var hashes = exchange(&replyHashes, with: [])
         hashes.removeAll(keepingCapacity: hashes.capacity <= 4 * outputCount)
+        let hasKeys = !run.keyedSteps.isEmpty
+        defer { if hasKeys { keys.endRun() } }
         for step in run.steps {
+            let keyed = hasKeys ? run.keyedSteps[step.id.index] : nil
+            // A member that has other keys than the leader must not match its seal.
+            if let keyed, hash != nil { hashes.append(SealPart(keyed.digest, in: step.id.index)) }
             guard let request = step.request, case .applied(let place) = step.outcome, place < outputCount else {
                 continue
             }
@@ -158,6 +173,7 @@ final class AppliedSessions<Machine: StateMachine> {
             encoded.removeAll(keepingCapacity: true)
             append(outputs[place], &encoded)
             run.replyBytes += encoded.count
+            if let keyed { keys.record(encoded, for: keyed.hash, at: step.id) }
             if let hash {
                 let value = encoded.withUnsafeBytes(hash) &+ (hashOfPairs?(outputs[place]) ?? 0)
                 hashes.append(SealPart(value, in: step.id.index))
@@ -313,6 +329,8 @@ final class AppliedSessions<Machine: StateMachine> {
             counts.sessions = table.count
             counts.replies = table.replyCount
             counts.replyBytes = table.replyBytes
+            counts.keyCount = keys.count
+            counts.keyBytes = keys.byteCount
             guard let run else { return }
             counts.repeated += run.repeatedCount
             counts.refused += run.refusedCount
@@ -325,7 +343,8 @@ final class AppliedSessions<Machine: StateMachine> {
         guard let hooks else { return }
         if !run.expired.isEmpty { hooks.reached(.sessionExpired) }
         if run.displacedCount > 0 { hooks.reached(.sessionMadeRoom) }
-        for step in run.steps { notify(hooks, step, run.replies) }
+        // The checker of sessions would take a repetition by its key for the retry of a command that it has never seen.
+        for step in run.steps where run.keyedSteps[step.id.index] == nil { notify(hooks, step, run.replies) }
         for end in run.expired {
             hooks.expired(end.session, unheardSince: end.unheardSince, by: end.by, on: nodeID)
         }

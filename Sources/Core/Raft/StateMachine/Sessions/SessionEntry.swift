@@ -100,12 +100,13 @@ enum SessionOperation: Hashable, Sendable {
 }
 
 /// The header of an entry of kind `.sessionCommand`: session, sequence and lowest unanswered number, 8 bytes each
-/// (little-endian). The command follows it.
+/// (little-endian). The command follows it, and a ``KeyHeader`` may come before it.
 extension SessionRequest {
     package static let headerSize = 24
 
     package func encode(into bytes: inout [UInt8]) {
-        bytes.put(session.rawValue)
+        // A client may name any session. The rest of its entry must not be read as a key.
+        bytes.put(session.rawValue == KeyHeader.mark ? 0 : session.rawValue)
         bytes.put(sequence)
         bytes.put(lowestUnanswered)
     }
@@ -116,8 +117,9 @@ extension SessionRequest {
             throw ByteReader(payload, of: "session command").tooShort(Self.headerSize)
         }
         self = payload.withUnsafeBytes { header in
+            let start = KeyHeader.begins(header) ? KeyHeader.size : 0
             func number(at offset: Int) -> UInt64 {
-                UInt64(littleEndian: header.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+                UInt64(littleEndian: header.loadUnaligned(fromByteOffset: start + offset, as: UInt64.self))
             }
             return SessionRequest(
                 session: SessionID(number(at: 0)), sequence: number(at: 8), lowestUnanswered: number(at: 16))

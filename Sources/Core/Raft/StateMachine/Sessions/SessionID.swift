@@ -50,6 +50,10 @@ public struct SessionCounts: Hashable, Sendable {
     public var sessions = 0
     public var replies = 0
     public var replyBytes = 0
+    /// The idempotency keys of writes.
+    public var keyCount = 0
+    /// Their memory, with that of their replies: see ``Configuration/maximumKeyBytes``.
+    public var keyBytes = 0
     /// Retries that got the first reply and were not applied again.
     public var repeated = 0
     /// Commands that were not applied, because there is no such session, the reply was already acknowledged, or too

@@ -19,8 +19,17 @@ struct SessionRun: Sendable {
         var outcome: Outcome
     }
 
+    /// What a step with an idempotency key has besides.
+    struct KeyedStep: Sendable {
+        let hash: KeyHash
+        /// That of all keys after the step.
+        let digest: UInt64
+    }
+
     /// The outcomes of the session entries, in order.
     private(set) var steps: [Step] = []
+    /// By the index of the entry.
+    private(set) var keyedSteps: [LogIndex: KeyedStep] = [:]
     /// The sessions that ended because they were silent.
     private(set) var expired: [(session: SessionID, unheardSince: LogIndex, by: LogID)] = []
     /// The number of sessions that ended to make room for others.
@@ -38,21 +47,39 @@ struct SessionRun: Sendable {
     var replyBytes = 0
     private var outputCount = 0
 
-    /// - Parameter isSupported: Whether the state machine supports sessions. If not, every entry is refused.
+    /// - Parameters:
+    ///   - isSupported: Whether the state machine supports sessions. If not, every entry is refused.
+    ///   - version: That of the cluster before the run.
     /// - Throws: ``RaftError/Code/corrupt`` for an entry that this version does not know.
-    init(_ entries: [EntryBatch], _ table: inout SessionTable, isSupported: Bool) throws(RaftError) {
+    init(
+        _ entries: [EntryBatch], _ table: inout SessionTable, _ keys: inout WriteKeys, isSupported: Bool,
+        version: ClusterVersion = .newest
+    ) throws(RaftError) {
+        var version = version
         let count = entries.reduce(0) { $0 + $1.count }
         steps.reserveCapacity(count)
         applying.reserveCapacity(count)
         for batch in entries {
             for position in 0..<batch.count {
                 switch batch.kind(at: position) {
-                case .blank, .configuration: continue
+                case .blank: continue
+                case .configuration:
+                    version = (try? ClusterConfiguration(decoding: batch[position].payload))?.policy.version ?? version
                 case .command: outputCount += 1
                 case .sessionCommand:
                     let entry = batch[position]
                     let request = try SessionRequest(decoding: entry.payload)
-                    let outcome = isSupported ? decide(request, entry.id, &table) : .refused(.unsupported)
+                    let outcome: Outcome
+                    if !isSupported {
+                        outcome = .refused(.unsupported)
+                    } else if !KeyHeader.begins(entry.payload) {
+                        outcome = decide(request, entry.id, &table)
+                    } else if version >= .writeKeys, let key = try KeyHeader(of: entry.payload) {
+                        outcome = decide(request, with: key, entry.id, &table, &keys)
+                    } else {
+                        // As on a member of 0.8.0, which takes the key's mark for a session.
+                        outcome = .refused(.expired)
+                    }
                     add(Step(id: entry.id, request: request, outcome: outcome))
                 case .session:
                     hasOperations = true
@@ -87,7 +114,32 @@ struct SessionRun: Sendable {
     }
 
     private mutating func decide(_ request: SessionRequest, _ id: LogID, _ table: inout SessionTable) -> Outcome {
-        switch table.decide(request, at: id) {
+        outcome(of: table.decide(request, at: id))
+    }
+
+    /// A command that its key answers uses up no number of its session, because the key answers its retries too.
+    @inline(never)
+    private mutating func decide(
+        _ request: SessionRequest, with key: KeyHeader, _ id: LogID, _ table: inout SessionTable,
+        _ keys: inout WriteKeys
+    ) -> Outcome {
+        var decision = keys.decide(key)
+        switch decision {
+        case .apply:
+            decision = table.decide(request, at: id)
+            if decision == .apply { keys.reserve(key, at: id) }
+        case .refuse where table.remembers(request):
+            // A retry of a command that was applied must not hear that nothing happened.
+            decision = table.decide(request, at: id)
+        case .refuse, .repeated:
+            _ = table.keepAlive(request.session, lowestUnanswered: request.lowestUnanswered, at: id.index)
+        }
+        keyedSteps[id.index] = KeyedStep(hash: key.hash, digest: keys.digest)
+        return outcome(of: decision)
+    }
+
+    private mutating func outcome(of decision: SessionTable.Decision) -> Outcome {
+        switch decision {
         case .apply:
             outputCount += 1
             return .applied(output: outputCount - 1)

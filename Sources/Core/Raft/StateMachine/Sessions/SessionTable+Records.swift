@@ -1,7 +1,7 @@
 /// A row of the session table, for a state machine with files of its own. It must store `value` under `key`, or remove
 /// the stored value if `value` is nil. It need not know the meaning of either.
 public struct SessionRecord: Hashable, Sendable {
-    /// 8 or 16 bytes. Their order is that of the sessions and their commands.
+    /// 8 or 16 bytes. Their order is that of the sessions and their commands, and then of the idempotency keys.
     public let key: [UInt8]
     public let value: [UInt8]?
 

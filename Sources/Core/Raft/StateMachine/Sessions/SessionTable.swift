@@ -471,6 +471,9 @@ enum SessionRefusal: Sendable, Equatable {
     case unsupported
     /// The command was already applied, but its reply is no longer available.
     case dropped(LogID)
+    case keyReused
+    case keysFull(Int)
+    case keyWithoutTime
 
     func error(_ request: SessionRequest) -> RaftError {
         let name = "session \(request.session)"
@@ -495,6 +498,14 @@ enum SessionRefusal: Sendable, Equatable {
                 .invalidConfiguration,
                 "this state machine does not support sessions; its `sessions` must not be .none"
             )
+        case .keyReused: return RaftError(.keyReused, "the key was used for another command; use a new key")
+        case .keysFull(let count):
+            return RaftError(
+                .noMemory,
+                "the cluster has \(count) idempotency keys, and no room for a new one; raise maximumKeyBytes, or wait until keys expire (keyLifetime)"
+            )
+        case .keyWithoutTime:
+            return RaftError(.overloaded, "the leader does not know the clocks of a quorum yet; try again soon")
         case .dropped(let id):
             return RaftError(
                 .replyDropped,

@@ -47,9 +47,10 @@ struct BorrowedRepliesTests {
 
     private func apply(_ log: ArraySlice<Step>, to table: inout SessionTable, limitsSum: Bool = true) throws {
         let first = LogIndex(UInt64(log.startIndex + 1))
+        var keys = WriteKeys()
         table.beginRun()
         let run = try SessionRun(
-            [SessionRunTests.batch(log.map { ($0.kind, $0.payload) }, from: first)], &table, isSupported: true)
+            [SessionRunTests.batch(log.map { ($0.kind, $0.payload) }, from: first)], &table, &keys, isSupported: true)
         for (step, entry) in zip(run.steps, log) {
             guard let request = step.request, case .applied = step.outcome else { continue }
             _ = table.record(

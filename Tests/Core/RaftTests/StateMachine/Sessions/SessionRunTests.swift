@@ -19,13 +19,14 @@ struct SessionRunTests {
     @Test("A retry in the same run as its command gets that command's output, and plain commands are applied as usual")
     func sameRun() throws {
         var table = SessionTable()
+        var keys = WriteKeys()
         let entries = Self.batch(
             [
                 (.session, SessionOperation.register(sessionLimits()).encoded), (.command, [1]),
                 (.sessionCommand, Self.command(1, 1)), (.blank, []), (.sessionCommand, Self.command(1, 1)),
                 (.sessionCommand, Self.command(2, 1)),
             ], from: 1)
-        let run = try SessionRun([entries], &table, isSupported: true)
+        let run = try SessionRun([entries], &table, &keys, isSupported: true)
         #expect(
             run.steps.map(\.outcome) == [
                 .done(SessionID(1)), .applied(output: 1), .repeated(LogID(3, 1), .pending, output: 1),
@@ -37,31 +38,34 @@ struct SessionRunTests {
     @Test("A state machine without sessions refuses all session entries")
     func unsupported() throws {
         var table = SessionTable()
+        var keys = WriteKeys()
         let entries = Self.batch(
             [
                 (.session, SessionOperation.register(sessionLimits()).encoded), (.sessionCommand, Self.command(1, 1)),
             ], from: 1)
-        let run = try SessionRun([entries], &table, isSupported: false)
+        let run = try SessionRun([entries], &table, &keys, isSupported: false)
         #expect(run.steps.allSatisfy { $0.outcome == .refused(.unsupported) } && table.isEmpty)
     }
 
     @Test("An unknown session entry stops the node before its state can diverge")
     func unknown() {
         var table = SessionTable()
+        var keys = WriteKeys()
         let entries = Self.batch([(.session, [77])], from: 1)
-        #expect(throws: RaftError.self) { try SessionRun([entries], &table, isSupported: true) }
+        #expect(throws: RaftError.self) { try SessionRun([entries], &table, &keys, isSupported: true) }
     }
 
     /// Applies all entries in runs of random length, and returns the table and the applied indexes.
     static func apply(_ all: [(EntryKind, [UInt8])], cutBy seed: UInt64) throws -> (SessionTable, [LogIndex]) {
         var random = RandomSource(seed: seed)
         var table = SessionTable()
+        var keys = WriteKeys()
         var applied: [LogIndex] = []
         var first = 0
         while first < all.count {
             let count = seed == 0 ? 1 : min(all.count - first, Int(random.next() % 9) + 1)
             let batch = Self.batch(Array(all[first..<(first + count)]), from: LogIndex(UInt64(first + 1)))
-            let run = try SessionRun([batch], &table, isSupported: true)
+            let run = try SessionRun([batch], &table, &keys, isSupported: true)
             for step in run.steps {
                 guard let request = step.request, case .applied = step.outcome else { continue }
                 applied.append(step.id.index)

@@ -1,8 +1,8 @@
 /// A moment on the wall clock of a leader, to the nanosecond. Arithmetic stops at the years 1677 and 2262.
 public struct LeaderTime: InstantProtocol, Codable, CustomStringConvertible {
-    var nanoseconds: Int64
+    package var nanoseconds: Int64
 
-    init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+    package init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
     /// - Parameter sinceEpoch: the time since 1970-01-01 UTC.
     public init(sinceEpoch: Swift.Duration) { self = LeaderTime(nanoseconds: 0).advanced(by: sinceEpoch) }

@@ -1,23 +1,23 @@
-internal import Raft
-
 /// What a node has heard of the other members' wall clocks. Pure.
-struct MemberClocks {
+package struct MemberClocks: Sendable {
     /// Within this distance from the clocks of a quorum, a clock counts as right.
-    static let tolerance = Duration.seconds(1)
+    package static let tolerance = Duration.seconds(1)
     /// A member that is silent for longer may have corrected its clock.
     private static let lifetime = Duration.seconds(10)
 
     let me: NodeID
     private var samples: [NodeID: (reading: LeaderTime?, at: Instant)] = [:]
 
-    init(of me: NodeID) { self.me = me }
+    package init(of me: NodeID) { self.me = me }
 
     /// - Parameter reading: nil for a member that does not tell. It agrees with this node's clock.
-    mutating func note(_ reading: LeaderTime?, of member: NodeID, now: Instant) { samples[member] = (reading, now) }
+    package mutating func note(_ reading: LeaderTime?, of member: NodeID, now: Instant) {
+        samples[member] = (reading, now)
+    }
 
     /// The latest time that the clocks of a quorum have reached; nil if too few are known. If this node's clock is near,
     /// returns that: it is not late by the way through the network.
-    func agreed(by voters: VoterQuorum, own: LeaderTime, now: Instant) -> LeaderTime? {
+    package func agreed(by voters: VoterQuorum, own: LeaderTime, now: Instant) -> LeaderTime? {
         let unknown = LeaderTime(nanoseconds: .min)
         func agreed(isFresh: Bool) -> LeaderTime? {
             let number = voters.agreedNumber { (clock(of: $0, isFresh: isFresh, own, now) ?? unknown).nanoseconds }
@@ -29,12 +29,12 @@ struct MemberClocks {
     }
 
     /// Whether old readings keep this node from following its own clock, as when the clocks jump while a group rests.
-    func needsReadings(of voters: VoterQuorum, own: LeaderTime, now: Instant) -> Bool {
+    package func needsReadings(of voters: VoterQuorum, own: LeaderTime, now: Instant) -> Bool {
         samples.values.allSatisfy { now - $0.at > Self.lifetime } && agreed(by: voters, own: own, now: now) != own
     }
 
     /// How far the clock of each member that answers is ahead of `time`, in the order of their ids.
-    func skews(from time: LeaderTime, own: LeaderTime, now: Instant) -> [(member: NodeID, skew: Duration)] {
+    package func skews(from time: LeaderTime, own: LeaderTime, now: Instant) -> [(member: NodeID, skew: Duration)] {
         (samples.filter { $0.value.reading != nil }.keys + [me]).sorted().compactMap { member in
             clock(of: member, isFresh: true, own, now).map { (member, $0 - time) }
         }
@@ -48,5 +48,5 @@ struct MemberClocks {
 }
 
 extension Duration {
-    var magnitude: Duration { max(self, .zero - self) }
+    package var magnitude: Duration { max(self, .zero - self) }
 }

@@ -1,11 +1,10 @@
 internal import HeapModule
-internal import Raft
 
 /// The records of idempotency keys, in pages of bytes. A record is appended once, and never moves or changes.
 ///
 /// The records of a page expire in their order, so they leave it from the front. A record that expires before the one
 /// ahead of it, as after the lifetime was lowered, begins a new page.
-struct KeyLog: Sendable {
+package struct KeyLog: Sendable {
     /// The number of bytes that were appended before a record.
     typealias Position = Int
 
@@ -39,15 +38,15 @@ struct KeyLog: Sendable {
     private var pages: [Page] = []
     /// For each page, its first record.
     private var expiries = Heap<Expiry>()
-    private(set) var count = 0
+    package private(set) var count = 0
     /// The size of all pages.
-    private(set) var byteCount = 0
+    package private(set) var byteCount = 0
     /// For comparing replicas.
-    private(set) var digest: UInt64 = 0
+    package private(set) var digest: UInt64 = 0
 
-    var nextExpiry: LeaderTime? { expiries.min?.time }
+    package var nextExpiry: LeaderTime? { expiries.min?.time }
     /// The bytes of all records, page by page.
-    var encoded: [ArraySlice<UInt8>] { pages.map { $0.bytes[$0.expiredByteCount...] } }
+    package var encoded: [ArraySlice<UInt8>] { pages.map { $0.bytes[$0.expiredByteCount...] } }
 
     /// - Parameter position: That of a record which has not been removed.
     subscript(position: Position) -> KeyRecord? {
@@ -72,8 +71,8 @@ struct KeyLog: Sendable {
         return position
     }
 
-    /// Removes the record that expires first, if it has expired, and returns its hash.
-    mutating func removeExpired(at now: LeaderTime) -> KeyHash? {
+    /// Removes the record that expires first, if it has expired, and returns it.
+    mutating func removeExpired(at now: LeaderTime) -> KeyRecord? {
         guard let first = expiries.min, first.time <= now, let record = self[first.position] else { return nil }
         let at = page(of: first.position)
         pages[at].expiredByteCount += record.byteCount
@@ -84,7 +83,7 @@ struct KeyLog: Sendable {
             byteCount -= pages.remove(at: at).bytes.count
         }
         tally(record, times: -1)
-        return record.hash
+        return record
     }
 
     private func page(of position: Position) -> Int { firstOffset(below: pages.count) { position < pages[$0].end } }

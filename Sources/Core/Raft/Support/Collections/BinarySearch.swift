@@ -1,5 +1,5 @@
 /// A binary search. Returns `count` if the condition never holds.
-func firstOffset(below count: Int, where holds: (Int) -> Bool) -> Int {
+package func firstOffset(below count: Int, where holds: (Int) -> Bool) -> Int {
     var (low, high) = (0, count)
     while low < high {
         let middle = (low + high) / 2

@@ -1,6 +1,6 @@
 extension Dictionary {
     /// Frees memory if less than two fifths of the capacity are used. A dictionary never does that by itself.
-    mutating func shrinkIfSparse() {
+    package mutating func shrinkIfSparse() {
         guard 2 * capacity > 5 * count + 128 else { return }
         var smaller = Dictionary(minimumCapacity: count)
         for (key, value) in self { smaller[key] = value }

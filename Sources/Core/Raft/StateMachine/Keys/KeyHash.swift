@@ -1,12 +1,19 @@
 /// Stands for the name of an idempotency key: its BLAKE2b hash of 128 bits (RFC 7693).
 ///
 /// Clients choose their keys. With a weaker hash, one could make up a key that gets the reply of another caller.
-struct KeyHash: Hashable, Sendable {
+package struct KeyHash: Hashable, Sendable {
     let low: UInt64
     let high: UInt64
 }
 
 extension KeyHash {
+    /// Throws unless a caller may choose this text as a key.
+    package static func check(_ text: String) throws(RaftError) {
+        guard (1...255).contains(text.utf8.count) else {
+            throw RaftError(.invalidConfiguration, "the key has \(text.utf8.count) bytes; it must have 1 to 255")
+        }
+    }
+
     private static let blockSize = 128
     private static let initialState = SIMD8<UInt64>(
         0x6A09_E667_F3BC_C908, 0xBB67_AE85_84CA_A73B, 0x3C6E_F372_FE94_F82B, 0xA54F_F53A_5F1D_36F1,
@@ -20,7 +27,7 @@ extension KeyHash {
         0x6FE9_B308_C2D7_14A5, 0xA284_7615_FB9E_3CD0, 0x0123_4567_89AB_CDEF, 0xEA48_9FD6_1C02_B753,
     ]
 
-    init(of name: [UInt8]) {
+    package init(of name: [UInt8]) {
         var state = Self.initialState
         state[0] ^= Self.parameters
         var start = 0
