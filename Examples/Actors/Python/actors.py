@@ -1,4 +1,4 @@
-"""Calls replicated actors over HTTP, with only the standard library. See docs/actors/http.md.
+"""Calls replicated actors over HTTP, with only the standard library. See docs/library/http.md.
 
     tls = ssl.create_default_context(cafile="ca.pem")
     tls.load_cert_chain("client.pem", "client-key.pem")

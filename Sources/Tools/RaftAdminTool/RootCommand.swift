@@ -58,7 +58,8 @@ package enum AdminCommands {
         CommandGroup(
             name: "Application",
             subcommands: [
-                ProgramCommands.self, HeldCommand.self, TimerCommand.self, EffectCommand.self, TimeCommand.self,
+                QueryCommand.self, ProgramCommands.self, HeldCommand.self, TimerCommand.self, EffectCommand.self,
+                TimeCommand.self,
             ])
     }
     package static var testing: [any ParsableCommand.Type] { [Check.self] }

@@ -33,13 +33,13 @@ private enum Shop: ActorService {
 }
 
 /// Answers each call with its name and its key, or with the words "a stream".
-private struct Echo: ActorHTTPService.Server {
+private struct Echo: JSONService.Server {
     var hasEnded = false
     func recordRefusal(of caller: Principal, _ reason: String) {}
     func take(_ call: HTTPCall) {
         do { _ = try call.encode(nil) } catch { call.fail(HTTPFailure(error)) }
         guard call.stream == nil else { return call.succeed("a stream") }
-        call.succeed("\(call.request.subject.text) <\(call.request.key ?? "")>")
+        call.succeed("\(call.subject.text) <\(call.request.key ?? "")>")
     }
 }
 
@@ -56,8 +56,8 @@ private struct Lab {
         connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"), limits: limits)
         channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
         try connection.serve(
-            ActorHTTPService(
-                server: Echo(hasEnded: hasEnded), table: JSONCallTable(Shop.self, groups: []),
+            JSONService(
+                server: Echo(hasEnded: hasEnded), table: ActorCallTable(Shop.self, groups: []),
                 connection: connection, executor: nil, monitor: monitor, health: health),
             on: channel)
     }

@@ -1,6 +1,4 @@
 import Foundation
-import NIOCore
-import NIOPosix
 import RaftActors
 import TestSupport
 import Testing
@@ -49,23 +47,6 @@ private enum Inn: ActorService {
     static func allows(_ call: ActorCall) -> Bool { call.callerName != "eve" }
 }
 
-/// Collects all that a server sends.
-private final class Transcript: ChannelInboundHandler, Sendable {
-    typealias InboundIn = ByteBuffer
-
-    private let received = Locked("")
-    private let closed = Locked(false)
-    var text: String { received.withLock { $0 } }
-    var isClosed: Bool { closed.withLock { $0 } }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        let more = String(buffer: unwrapInboundIn(data))
-        received.withLock { $0 += more }
-    }
-
-    func noteEnd() { closed.withLock { $0 = true } }
-}
-
 @Suite("Calls to actors over HTTP", .loopbackRange, .serialized, .timeLimit(.minutes(20)))
 struct ActorHTTPTests {
     private let patience = Duration.seconds(300)
@@ -85,12 +66,7 @@ struct ActorHTTPTests {
         _ identity: String?, by authority: CertificateAuthority? = nil, usage: String = "serverAuth,clientAuth",
         isCA: Bool = false, valid: ClosedRange<Int64> = -9000...90_000
     ) throws -> TLSFiles {
-        let files = lab.files(NodeID(.random(in: 100...(1 << 60))))
-        try (authority ?? lab.authority).issue(
-            name: "holder", uris: identity.map { ["raft://\($0)"] } ?? [], hosts: [ip], usage: usage, isCA: isCA,
-            notBefore: valid.lowerBound, notAfter: valid.upperBound
-        ).write(certificate: files.certificate, key: files.key)
-        return files
+        try lab.issue(identity, at: ip, by: authority, usage: usage, isCA: isCA, valid: valid)
     }
 
     private func host(_ id: NodeID, _ body: @escaping @Sendable (ActorHost<Inn>) async throws -> Void) async throws {
@@ -110,22 +86,10 @@ struct ActorHTTPTests {
         }
     }
 
-    /// Unlike our clients, it presents any certificate. Returns once the host has sent something, or has closed.
     private func send(_ text: String, as tls: TLSFiles?, to id: NodeID, protocol name: String = "http/1.1") async throws
         -> Transcript
     {
-        let context = try ExternalTLSContext(
-            ca: lab.files(1).ca, certificate: tls.map { ($0.certificate, $0.key) }, protocolName: name)
-        let transcript = Transcript()
-        let channel = try await ExternalConnection.open(
-            to: address(id), tls: context, on: MultiThreadedEventLoopGroup.singleton.next(), timeout: patience
-        ) { channel in
-            try channel.pipeline.syncOperations.addHandler(transcript)
-            if !text.isEmpty { channel.writeAndFlush(ByteBuffer(string: text), promise: nil) }
-        }
-        channel.closeFuture.whenComplete { _ in transcript.noteEnd() }
-        try await eventually("the host answers", limit: patience) { transcript.isClosed || !transcript.text.isEmpty }
-        return transcript
+        try await lab.send(text, as: tls, to: address(id), protocol: name, within: patience)
     }
 
     /// Repeats a call once, because an election on a busy machine may interrupt it.

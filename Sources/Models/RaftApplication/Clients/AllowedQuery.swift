@@ -12,6 +12,7 @@ package struct AllowedQuery<Machine: StateMachine>: Sendable {
         package let answering: Answering
     }
 
+    package let type: any Query.Type
     package let subject: @Sendable (_ query: [UInt8]) -> TrapSubject
     /// Decodes a query and asks whether the caller may ask it. Throws a ``ClientRefusal``.
     ///
@@ -24,6 +25,7 @@ package struct AllowedQuery<Machine: StateMachine>: Sendable {
         _ isAllowed: @escaping @Sendable (String, Asked, Principal) -> Bool
     )
     where Asked.Machine == Machine {
+        type = Asked.self
         self.subject = subject
         admit = { bytes, known, caller, group in
             let query: Asked

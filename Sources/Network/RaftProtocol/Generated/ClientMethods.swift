@@ -66,6 +66,8 @@ package enum ClientMethods {
         id: 28, name: "raft.client.v1.Machine/AskBatch", purpose: .client, roles: [.client, .clientRead])
     package static let readRest = Method(
         id: 29, name: "raft.client.v1.Machine/ReadRest", purpose: .client, roles: [.client, .clientRead])
+    package static let askJSON = Method(
+        id: 59, name: "raft.client.v1.Machine/AskJSON", purpose: .client, roles: [.client, .clientRead])
     package static let status = Method(
         id: 1, name: "raft.admin.v1.Node/Status", purpose: .admin, roles: [.admin], also: [.observer, .backup])
     package static let changeMembership = Method(
@@ -196,6 +198,8 @@ package enum ClientMethods {
         .init(
             method: readRest, kind: .unary, request: "raft.client.v1.ReadRestRequest",
             response: "raft.client.v1.BatchResponse"),
+        .init(
+            method: askJSON, kind: .unary, request: "raft.client.v1.AskRequest", response: "raft.client.v1.AskResponse"),
         .init(
             method: status, kind: .unary, request: "raft.admin.v1.StatusRequest",
             response: "raft.admin.v1.StatusResponse"),

@@ -106,3 +106,12 @@ extension Principal {
         set { connection = newValue }
     }
 }
+
+extension Principal {
+    /// See ``CallerOrigin/withoutAddress``.
+    package var withoutAddress: Principal {
+        var principal = self
+        principal.origin = origin.withoutAddress
+        return principal
+    }
+}

@@ -45,23 +45,21 @@ package func withActorHost<Service: ActorService, Value: Sendable>(
     var configuration = configuration
     configuration.layout = layout
     let clients = ClientRules(of: service, in: layout)
-    let httpCalls = JSONCallTable(service, groups: layout.names)
+    let httpCalls = ActorCallTable(service, groups: layout.names)
     let server = try await GroupServer.open(settings, configuration, on: platform, logger: logger, rules: clients) {
         name in
         if let reason = layout.refusal(of: name) { throw RaftError(.invalidConfiguration, reason) }
         return ActorGroup<Service>(index: layout.index(of: name), observer: observer(name))
     }
     let raft = RaftHost(server)
-    let http = ActorHTTPServer(server, httpCalls)
+    let http = JSONServer(server, httpCalls)
     return try await run(server, raft) {
-        try await withThrowingDiscardingTaskGroup { tasks in
-            if let http { tasks.addTask(executorPreference: http.makeExecutor()) { await http.run() } }
-            defer { http?.stop() }
-            do { try GenerationGuard(settings).noteStart() } catch {
-                logger.notice("a loss of \(settings.directory) will not be noticed: \(error)")
-            }
-            return try await ActorHost(raft, on: server.host, layout).run(settings, body)
+        do { try GenerationGuard(settings).noteStart() } catch {
+            logger.notice("a loss of \(settings.directory) will not be noticed: \(error)")
         }
+        let host = ActorHost(raft, on: server.host, layout)
+        guard let http else { return try await host.run(settings, body) }
+        return try await http.serve { try await host.run(settings, body) }
     }
 }
 

@@ -46,7 +46,10 @@ package final class GroupClientService<Engine: ServingEngine>: Sendable {
         }
         for method in ClientMethods.ofMachines {
             table.register(method) {
-                $0.fail(RPCStatus(refusing: "this is a host of many groups; name one with the client's `group(_:)`"))
+                $0.fail(
+                    RPCStatus(
+                        refusing:
+                            "this is a host of many groups; name one with the client's `group(_:)`, or with --group"))
             }
         }
         table.onRefusal = forClients.audit.recordRefusal(of:_:)

@@ -39,6 +39,7 @@ package final class MachineService<Machine: StateMachine>: Sendable {
             loop.post(Block { own.failing { try own.propose() } })
         case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
             loop.post(Block { own.failing { try own.ask() } })
+        case ClientMethods.askJSON.id: loop.post(Block { own.failing { try own.askJSON() } })
         case ClientMethods.readRest.id: loop.post(Block { [kept] in own.failing { try kept.serve(call) } })
         default: own.failing { try own.serveSession() }
         }
@@ -48,8 +49,8 @@ package final class MachineService<Machine: StateMachine>: Sendable {
 extension ClientMethods {
     /// The methods of ``MachineService``.
     package static let ofMachines = [
-        propose, proposeWithKey, proposeBatch, ask, askBatch, awaitChange, readRest, registerSession, keepSession,
-        closeSession,
+        propose, proposeWithKey, proposeBatch, ask, askBatch, askJSON, awaitChange, readRest, registerSession,
+        keepSession, closeSession,
     ]
 }
 

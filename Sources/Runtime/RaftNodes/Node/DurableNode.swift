@@ -7,7 +7,8 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
     package let node: RaftNode<Machine>
     private let server: NodeServer
     /// Offers the node to administrators and clients. Call it just before the node starts, and ``close()`` in the end.
-    package let serve: @Sendable () -> Void
+    /// The result must run beside the node.
+    let serve: @Sendable () -> JSONServer
     /// Takes back what `open` has recorded about the program.
     private let withdraw: @Sendable () -> Void
 
@@ -21,8 +22,10 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
         serve = {
             var own = engine.adminServices(server.shared, scope: "")
             own.clients = ServiceTable(for: engine, rules, server.shared)
+            let http = JSONServer(for: engine, rules, own.clients, server.shared)
             server.serve(member, own)
             server.shared.repeatForMetrics { engine.measureState() }
+            return http
         }
     }
 
@@ -156,9 +159,9 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
         async throws
         -> Value
     {
-        serve()
+        let http = serve()
         do {
-            let value = try await withRaftNode(node, body)
+            let value = try await withRaftNode(node) { node in try await http.serve { try await body(node) } }
             await close()
             return value
         } catch {

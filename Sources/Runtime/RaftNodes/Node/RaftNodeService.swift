@@ -102,9 +102,15 @@ extension RaftNodeService {
 
 extension DurableNode {
     package func runAsService() async throws {
-        serve()
+        let http = serve()
         do {
-            try await RaftService(node).run()
+            try await http.serve {
+                try await withGracefulShutdownHandler {
+                    try await RaftService(node).run()
+                } onGracefulShutdown: {
+                    http.stop()
+                }
+            }
         } catch {
             try await closeAfterFailure()
             throw error

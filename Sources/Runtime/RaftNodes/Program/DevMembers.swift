@@ -17,6 +17,11 @@ struct DevMembers<Program: NodeProgram>: NodeCluster {
 
     func report(_ statuses: [MemberStatus?], processes: [Int: Int32], restarts: Bool) -> String {
         let leader = leader(in: statuses).map { "Node \($0) leads; " } ?? ""
-        return report(processes: processes, restarts: restarts, advice: "\(leader)`raft status` shows more.")
+        let advice = """
+            \(leader)`raft status` shows more.
+            This lists the calls over HTTP. To make one, append commands or queries/NAME, and --json '{}':
+              \(layout.curlCommand("/"))
+            """
+        return report(processes: processes, restarts: restarts, advice: advice)
     }
 }

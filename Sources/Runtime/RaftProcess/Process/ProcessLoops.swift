@@ -14,7 +14,7 @@ package struct ProcessLoops: Sendable {
     let handshakes: any EventLoop
     /// Sends and receives snapshots, with a lower priority than the other threads.
     let bulk: any EventLoop
-    /// Run the connections of a host's clients; nil if they share `node`.
+    /// Run the connections of a host's clients, and those over HTTP; nil if they share `node`.
     let clients: (any EventLoopGroup)?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 3)
 

@@ -84,7 +84,10 @@ package final class SharedServices: Sendable {
         let limits = ContainerMemory.fit(
             ConnectionBudget.fitToProcess(settings.limits, mayRaise: settings.changesProcess, logger),
             into: ContainerMemory.limit())
-        let resources = ProcessResources(clientLoopCount: settings.kind == .host ? settings.threads.clientLoopCount : 0)
+        // A program's node uses its one loop for HTTP.
+        let resources = ProcessResources(
+            clientLoopCount: settings.kind == .host
+                ? settings.threads.clientLoopCount : settings.kind == .program ? 1 : 0)
         let loop = resources.loops.nodeLoop
         preparation = resources.thread(named: "raft-files")
         worker = resources.thread(named: "raft-certificates")
@@ -130,7 +133,7 @@ package final class SharedServices: Sendable {
     /// Offers methods to the clients of a host. They may be called on any thread.
     package func serve(clients: ServiceTable) { server.serve(.client, clients, on: resources.loops.clients) }
 
-    /// Offers HTTP/1.1 to the clients of a host. It never uses the loop of Raft, so that parsing delays no heartbeat.
+    /// Offers HTTP/1.1 to clients. It never uses the loop of Raft, so that parsing delays no heartbeat.
     package func serveHTTP<Service: HTTPService>(
         to roles: Set<Role>, _ service: @escaping @Sendable (AcceptedConnection) -> Service
     ) {

@@ -3,6 +3,7 @@ internal import NIOCore
 internal import NIOEmbedded
 
 @testable internal import RaftActors
+@testable internal import RaftNodes
 
 /// What a host of actors reads from an HTTP client, up to the bytes that it would send to a group.
 enum ActorHTTPTargets {
@@ -33,7 +34,7 @@ enum ActorHTTPTargets {
         func answer(from shelf: Shelf) -> Int { 0 }
     }
 
-    private struct Checker: ActorHTTPService.Server {
+    private struct Checker: JSONService.Server {
         let hasEnded = false
         func recordRefusal(of caller: Principal, _ reason: String) {}
 
@@ -42,9 +43,9 @@ enum ActorHTTPTargets {
                 let bytes = try call.encode(nil)
                 let subject =
                     call.request.call.isQuery
-                    ? TrapSubject(actorQuery: bytes, named: call.request.call.fullName)
+                    ? TrapSubject(actorQuery: bytes, named: call.request.call.name)
                     : TrapSubject(bytes[...], of: ActorGroup<Shop>.Command.self)
-                require(subject == call.request.subject, "a group would read another call: \(subject.text)")
+                require(subject == call.subject, "a group would read another call: \(subject.text)")
                 call.succeed("null")
             } catch {
                 let failure = HTTPFailure(error)
@@ -55,7 +56,7 @@ enum ActorHTTPTargets {
         }
     }
 
-    private static let table = JSONCallTable(Shop.self, groups: [])
+    private static let table = ActorCallTable(Shop.self, groups: [])
 
     private static func seeds() -> [[UInt8]] {
         let rest = "HTTP/1.1\r\nContent-Type: application/json\r\n"
@@ -81,7 +82,7 @@ enum ActorHTTPTargets {
             let connection = AcceptedConnection(try Principal(cluster: "c", role: .client, name: "a"), limits: limits)
             channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
             try connection.serve(
-                ActorHTTPService(server: Checker(), table: table, connection: connection, executor: nil), on: channel)
+                JSONService(server: Checker(), table: table, connection: connection, executor: nil), on: channel)
             for start in stride(from: 1, to: input.count, by: size) where channel.isActive {
                 try channel.writeInbound(ByteBuffer(bytes: input[start...].prefix(size)))
                 channel.embeddedEventLoop.run()

@@ -1,4 +1,7 @@
-/// One router for each certificate that calls a host over HTTP. All share their connections to the other hosts.
+internal import RaftRouting
+internal import RaftTransport
+
+/// One router for each certificate that calls over HTTP.
 ///
 /// A batch has a single caller, and a caller's sessions must not be used up by another one.
 final class CallerRouters: Sendable {
@@ -13,17 +16,17 @@ final class CallerRouters: Sendable {
     }
 
     /// Longer than any call, so that a router without a new call in this time has none at all.
-    private static let idleTime = Duration.seconds(2 * ActorRequest.maximumTimeoutSeconds)
+    private static let idleTime = Duration.seconds(2 * JSONRequest.maximumTimeoutSeconds)
 
-    private let connections: CallRouter
+    private let backend: any JSONBackend
     private let entries = Locked<[Key: Entry]>([:])
 
-    init(sharing connections: CallRouter) { self.connections = connections }
+    init(_ backend: any JSONBackend) { self.backend = backend }
 
     func router(for caller: Principal) -> CallRouter {
         let key = Key(caller: caller, certificates: caller.origin.certificates)
         return entries.withLock { entries in
-            let router = entries[key]?.router ?? connections.makeRouter(for: caller)
+            let router = entries[key]?.router ?? backend.makeRouter(for: caller)
             entries[key] = Entry(router: router)
             return router
         }
@@ -31,7 +34,7 @@ final class CallerRouters: Sendable {
 
     /// Ends the sessions of idle callers. Returns when the task is cancelled.
     func run() async {
-        while (try? await connections.clock.pause(Self.idleTime)) != nil {
+        while (try? await Task.sleep(for: Self.idleTime)) != nil {
             let idle = entries.withLock { entries in
                 let idle = entries.values.filter { !$0.isUsed }
                 entries = entries.compactMapValues { $0.isUsed ? Entry(router: $0.router, isUsed: false) : nil }
@@ -43,7 +46,6 @@ final class CallerRouters: Sendable {
 
     func close() async {
         await close(Array(entries.withLock { exchange(&$0, with: [:]) }.values))
-        await connections.close()
     }
 
     private func close(_ entries: [Entry]) async {

@@ -1,19 +1,21 @@
-/// What the head of an HTTP request asks of a host. Pure.
+internal import RaftTransport
+
+/// What the head of an HTTP request asks of a node or a host. Pure.
 enum HTTPRoute {
-    /// `GET /actors`
+    /// `GET /` on a node, `GET /actors` on a host.
     case listing
     /// `GET /readyz` asks what `raft health --serving` does, and with `?replicas` what `raft health` does.
     case health(includesReplicas: Bool)
-    case call(ActorRequest)
+    case call(JSONRequest)
 
-    init(_ head: HTTPHead, _ table: JSONCallTable) throws(HTTPFailure) {
+    init(_ head: HTTPHead, _ table: any JSONCallTable) throws(HTTPFailure) {
         let target = try RequestTarget(head.target)
-        guard target.segments == ["actors"] || target.segments == ["readyz"] else {
-            self = .call(try ActorRequest(head, target, table))
+        guard target.segments == table.listingPath || target.segments == ["readyz"] else {
+            self = .call(try table.request(head, target))
             return
         }
         guard head.method == "GET" || head.method == "HEAD" else { throw HTTPFailure(allowing: "GET, HEAD") }
-        if target.segments == ["actors"] {
+        if target.segments == table.listingPath {
             self = .listing
             return
         }

@@ -2,8 +2,8 @@
 ///
 /// Many clients remove those segments from a path. They must write the dots as `%2E`, and curl needs `--path-as-is`.
 /// JavaScript's `fetch` cannot send these two ids.
-struct RequestTarget {
-    private(set) var segments: [String] = []
+package struct RequestTarget {
+    package private(set) var segments: [String] = []
     /// Each is `name` or `name=value`.
     private(set) var parameters: [String] = []
 

@@ -1,26 +1,27 @@
 internal import RaftCommandLine
+internal import RaftTransport
 
-/// What the head of an HTTP request asks of an actor. Pure.
-struct ActorRequest: Sendable {
+/// The command or query that the head of an HTTP request asks for, and its options. Pure.
+package struct JSONRequest: Sendable {
     static let maximumTimeoutSeconds = 60
 
-    let call: JSONCall
-    let id: String
+    package let call: JSONCall
+    /// That of the actor; empty on a node.
+    package let id: String
     /// Nil for a query.
-    let key: String?
+    package let key: String?
     let isStream: Bool
     /// The caller's span; nil if it has sent none that is valid.
     let trace: TraceContext?
     private(set) var timeout = Duration.seconds(10)
 
-    init(_ head: HTTPHead, _ target: RequestTarget, _ table: JSONCallTable) throws(HTTPFailure) {
-        let path = target.segments
-        guard path.count == 4, path[0] == "actors" else {
-            throw HTTPFailure(
-                .unknownPath, "use GET /actors, GET /readyz or POST /actors/KIND/ID/NAME; write a / in an id as %2F")
-        }
+    /// - Parameter find: returns the call that the path names, given whether the request looks like a query.
+    package init(
+        _ head: HTTPHead, _ target: RequestTarget, id: String = "",
+        find: (_ prefersQuery: Bool) throws(HTTPFailure) -> JSONCall
+    ) throws(HTTPFailure) {
         guard head.method == "POST" else { throw HTTPFailure(allowing: "POST") }
-        // A browser sends this type to another site only if that site agrees, which a host never does.
+        // A browser sends this type to another site only if that site agrees, which this one never does.
         guard head.mediaTypes(in: "content-type").map(\.name) == [HTTPPage.json] else {
             throw HTTPFailure(.unsupportedMediaType, "send the header Content-Type: application/json")
         }
@@ -35,15 +36,12 @@ struct ActorRequest: Sendable {
                 timeout = try Self.timeout(in: parameter)
             }
         }
-        call = try table.call(named: path[3], of: path[1], prefersQuery: onlyReads || accepted.stream > 0)
+        call = try find(onlyReads || accepted.stream > 0)
         guard call.isQuery || !onlyReads else {
-            throw HTTPFailure(.notAQuery, "\(call.name) is a message; ?query and text/event-stream are for queries")
+            throw HTTPFailure(.notAQuery, "\(call.name) is no query; ?query and text/event-stream are only for queries")
         }
         isStream = call.isQuery && accepted.stream > 0 && accepted.stream >= accepted.json
-        id = path[2]
-        guard (1...255).contains(id.utf8.count) else {
-            throw HTTPFailure(.invalidID, "the actor's id has \(id.utf8.count) bytes; it must have 1 to 255")
-        }
+        self.id = id
         key = call.isQuery ? nil : try Self.key(in: head)
         trace = head.values(of: "traceparent").first.flatMap {
             TraceContext(traceparent: $0, tracestate: head.values(of: "tracestate").joined(separator: ","))
@@ -85,10 +83,5 @@ struct ActorRequest: Sendable {
         else { return false }
         let letters: String = name.lowercased().filter(\.isLetter)
         return letters.contains("idempot") || SimilarName.closest(to: letters, ["idempotencykey"]) != nil
-    }
-
-    /// The same as for this call from any other client, so that one hold covers both.
-    var subject: TrapSubject {
-        call.isQuery ? TrapSubject(query: call.fullName, of: id) : TrapSubject(message: call.name, to: call.kind, id)
     }
 }

@@ -1,6 +1,8 @@
+internal import RaftTransport
+
 /// How much a request's `Accept` header wants each of the two types of response, from 0 to 1 (RFC 9110 §12.5.1).
 ///
-/// A query is streamed unless the header gives JSON a higher `q`. A message needs a header that also accepts JSON.
+/// A query is streamed unless the header gives JSON a higher `q`. A command needs a header that also accepts JSON.
 struct AcceptedTypes {
     /// The ranges that include JSON. The first one that the header lists counts, because it is the most specific.
     private static let jsonRanges = [HTTPPage.json, "application/*", "*/*"]

@@ -1,8 +1,13 @@
-/// Makes the calls of a host's HTTP clients, as a client of the hosts with each caller's identity.
+internal import RaftProcess
+internal import RaftProtocol
+internal import RaftRouting
+internal import RaftTransport
+
+/// Makes the calls of HTTP clients, as a client of the cluster with each caller's identity.
 ///
-/// So a call finds its leader, joins a batch and is repeated in a session like any other, and the host that serves it applies
-/// the same rules. Each call is a task on the threads that decode the calls of other clients.
-final class ActorHTTPServer: ActorHTTPService.Server {
+/// So a call finds its leader and is repeated in a session like any other, and the replica that serves it applies the same
+/// rules. Each call is a task on the loops of the ``JSONBackend``.
+package final class JSONServer: JSONService.Server {
     private struct State {
         var hasEnded = false
         /// Streams do not count.
@@ -10,45 +15,37 @@ final class ActorHTTPServer: ActorHTTPService.Server {
         var streams: [ObjectIdentifier: HTTPCall] = [:]
     }
 
-    private let table: JSONCallTable
+    private let table: any JSONCallTable
+    private let backend: any JSONBackend
     private let readers: MessageReaders?
     private let isTracing: Bool
     private let audit: AuditLog
-    private let makeLoop: @Sendable () -> any Loop
     private let routers: CallerRouters
-    private let waits: WaitConnections
-    private let traps: @Sendable (_ group: String) -> ReplicaTraps?
     /// A connection has one call at a time, which limits this queue.
     private let calls = AsyncStream.makeStream(of: HTTPCall.self)
     private let state = Locked(State())
 
-    /// Call it before the host starts. Calls wait for ``run()``.
-    /// Nil for a host without listeners.
-    init?<Node>(_ server: GroupServer<Node>, _ table: JSONCallTable) {
-        guard let shared = server.resources.shared else { return nil }
-        let template = server.host.template
-        let connect = server.routers(over: HostMethods.relay)
+    /// Call it before the node or host starts. Calls wait for ``serve(during:)``.
+    package init(
+        _ table: any JSONCallTable, _ backend: any JSONBackend, _ shared: SharedServices, monitor: CallMonitor?,
+        readers: MessageReaders? = nil
+    ) {
         self.table = table
-        readers = server.messageReaders
-        isTracing = template.tracer != nil
+        self.backend = backend
+        self.readers = readers
+        isTracing = shared.settings.node.tracer != nil
         audit = shared.audit
-        makeLoop = server.resources.makeClientLoop
-        routers = CallerRouters(sharing: connect())
-        waits = WaitConnections(connect: connect)
-        traps = { [replicas = server.replicas, files = shared.preparation] group in
-            if let replica = replicas[group] { return replica.traps }
-            return template.environment.traps.map {
-                ReplicaTraps($0, withoutReplicaOf: "\(template.cluster)/\(group)", on: files)
-            }
-        }
-        shared.serveHTTP(to: HTTPCall.method.roles) { [self, monitor = server.callMonitor, health = shared.health] in
-            ActorHTTPService(
+        routers = CallerRouters(backend)
+        shared.serveHTTP(to: ClientMethods.ask.roles) { [self, health = shared.health] in
+            JSONService(
                 server: self, table: table, connection: $0, executor: makeExecutor(), monitor: monitor, health: health,
                 readers: readers)
         }
     }
 
-    func makeExecutor() -> any TaskExecutor { LoopTaskExecutor(makeLoop()) }
+    private func makeExecutor(forLargeBodies: Bool = false) -> any TaskExecutor {
+        LoopTaskExecutor(backend.makeLoop(forLargeBodies: forLargeBodies))
+    }
 
     var hasEnded: Bool { state.withLock { $0.hasEnded } }
 
@@ -65,14 +62,24 @@ final class ActorHTTPServer: ActorHTTPService.Server {
 
     // MARK: Lifetime
 
+    /// Serves calls for as long as `body` takes.
+    package func serve<Value>(during body: () async throws -> Value) async throws -> Value {
+        try await withThrowingDiscardingTaskGroup { tasks in
+            tasks.addTask(executorPreference: makeExecutor()) { await self.run() }
+            defer { stop() }
+            return try await body()
+        }
+    }
+
     /// Returns after ``stop()``, or when the task is cancelled.
-    func run() async {
+    private func run() async {
         // Large bodies are decoded one at a time. That limits their memory, and leaves a thread for other calls.
-        let large = makeExecutor()
+        var large: (any TaskExecutor)?
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.routers.run() }
             for await call in calls.stream {
                 if call.stream == nil { state.withLock { $0.openCallCount += 1 } }
+                if call.hasLargeBody, large == nil { large = makeExecutor(forLargeBodies: true) }
                 tasks.addTask(executorPreference: call.hasLargeBody ? large : call.executor) { await self.serve(call) }
             }
             // Open calls get a second, so that a planned stop leaves no outcome unknown.
@@ -82,7 +89,7 @@ final class ActorHTTPServer: ActorHTTPService.Server {
             tasks.cancelAll()
         }
         await routers.close()
-        await waits.close()
+        await backend.close()
     }
 
     /// Refuses further calls, and ends the streams.
@@ -101,25 +108,26 @@ final class ActorHTTPServer: ActorHTTPService.Server {
             return state.withLock { $0.openCallCount -= 1 }
         }
         defer { forget(call) }
-        guard let connections = waits.take() else { return call.fail(.stopping) }
-        await withDiscardingTaskGroup { tasks in
-            tasks.addTask {
-                // The type of the machine does not matter for encoded queries.
-                let client = ClusterClient<WitnessMachine> { connections.makeRouter(for: call.caller) }
-                do { try await self.sendChanges(to: call, from: client) } catch { self.fail(call, error) }
-                await client.close()
+        let wasOpen = await backend.withConnectionsForWaits(of: call.caller) { connect in
+            await withDiscardingTaskGroup { tasks in
+                tasks.addTask {
+                    // The type of the machine does not matter for encoded queries.
+                    let client = ClusterClient<WitnessMachine>(connect: connect)
+                    do { try await self.sendChanges(to: call, from: client) } catch { self.fail(call, error) }
+                    await client.close()
+                }
+                await stream.untilEnded()
+                if Task.isCancelled { call.fail(.stopping) } else { call.end(.cancelled) }
+                tasks.cancelAll()
             }
-            await stream.untilEnded()
-            if Task.isCancelled { call.fail(.stopping) } else { call.end(.cancelled) }
-            tasks.cancelAll()
         }
-        for spare in waits.giveBack(connections) { await spare.close() }
+        if !wasOpen { call.fail(.stopping) }
     }
 
     private func answer(_ call: HTTPCall) async throws {
         let request = call.request
         let group = table.group(of: request)
-        let traps = traps(group)
+        let traps = backend.traps(of: group)
         let bytes = try call.encode(traps)
         let router = routers.router(for: call.caller).router(of: group)
         // A traced call joins no batch.
@@ -134,19 +142,19 @@ final class ActorHTTPServer: ActorHTTPService.Server {
     }
 
     /// Ends only with an error.
-    private func sendChanges(to call: HTTPCall, from hosts: ClusterClient<WitnessMachine>) async throws {
+    private func sendChanges(to call: HTTPCall, from cluster: ClusterClient<WitnessMachine>) async throws {
         let group = table.group(of: call.request)
-        let query = AskRequest(call.request, try call.encode(traps(group)))
-        let client = hosts.group(group)
+        let query = AskRequest(call.request, try call.encode(backend.traps(of: group)))
+        let client = group.map(cluster.group) ?? cluster
         var last: AskResponse?
         while true {
             let deadline = client.client.clock.now + (last == nil ? call.request.timeout : EventStream.longestSilence)
             do {
                 let next = try await client.change(of: query, after: last, until: deadline)
                 last = next
-                await call.send(event: "data: \(try call.json(of: next.answer, traps(group)))\n\n")
+                await call.send(event: "data: \(try call.json(of: next.answer, backend.traps(of: group)))\n\n")
             } catch let error as RaftClientError where error.code == .deadlineExceeded && last != nil {
-                // A client must be able to tell an unchanged answer from a host that is cut off.
+                // A client must be able to tell an unchanged answer from a process that is cut off.
                 _ = try await client.router.ask(query, timeout: call.request.timeout)
                 await call.send(event: ":\n\n")
             }
@@ -155,20 +163,20 @@ final class ActorHTTPServer: ActorHTTPService.Server {
 
     private func fail(_ call: HTTPCall, _ error: any Error) {
         var failure = HTTPFailure(error)
-        if failure.reason == .invalidJSON, !call.request.call.isQuery {
-            failure.undecodable = ReleaseOutline.subject(ofMessage: call.request.call.name, to: call.request.call.kind)
+        if failure.reason == .invalidJSON, let labels = call.request.call.labels, !labels.isQuery {
+            failure.undecodable = ReleaseOutline.subject(ofMessage: labels.name, to: labels.kind)
             failure = failure.considering(readers)
         }
-        // The host that has refused records it too, but knows neither the caller's address nor its certificate.
+        // The replica that has refused records it too, but does not know the caller's address.
         if failure.reason == .notAuthorized {
-            recordRefusal(of: call.caller, "may not call over HTTP: \(call.request.subject.text)")
+            recordRefusal(of: call.caller, "may not call over HTTP: \(call.subject.text)")
         }
         call.fail(Task.isCancelled && failure.reason == .unavailable ? .stopping : failure)
     }
 }
 
 extension AskRequest {
-    fileprivate init(_ request: ActorRequest, _ query: [UInt8]) {
-        self.init(name: request.call.fullName, query: query, consistency: .linearizable)
+    fileprivate init(_ request: JSONRequest, _ query: [UInt8]) {
+        self.init(name: request.call.name, query: query, consistency: .linearizable)
     }
 }

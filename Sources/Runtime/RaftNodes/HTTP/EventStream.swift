@@ -1,3 +1,5 @@
+internal import RaftTransport
+
 /// Tells the task that sends server-sent events what has become of them.
 ///
 /// Each stream runs its own query and encodes its own answer, so many streams of a large answer delay other calls. A

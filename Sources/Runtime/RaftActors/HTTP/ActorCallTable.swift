@@ -1,8 +1,8 @@
-/// The calls of a service of actors by their names. Looking one up runs none of the program's code.
-final class JSONCallTable: Sendable {
+/// The calls of a service of actors by their names.
+final class ActorCallTable: JSONCallTable {
     /// The names of the groups.
     let groups: [String]
-    /// The body of `GET /actors`.
+    let listingPath = ["actors"]
     let listing: String
     private let service: any ActorService.Type
     /// By kind. Messages come first.
@@ -28,10 +28,30 @@ final class JSONCallTable: Sendable {
         listing = #"{"kinds":[\#(rows.joined(separator: ","))]}"# + "\n"
     }
 
-    func group(of request: ActorRequest) -> String { groups[service.groupIndex(of: request.call.kind, request.id)] }
+    var countedMethod: Method { ClientMethods.callGroup }
+
+    func group(of request: JSONRequest) -> String? {
+        request.call.labels.map { groups[service.groupIndex(of: $0.kind, request.id)] }
+    }
+
+    func request(_ head: HTTPHead, _ target: RequestTarget) throws(HTTPFailure) -> JSONRequest {
+        let path = target.segments
+        guard path.count == 4, path[0] == "actors" else {
+            throw HTTPFailure(
+                .unknownPath, "use GET /actors, GET /readyz or POST /actors/KIND/ID/NAME; write a / in an id as %2F")
+        }
+        let id = path[2]
+        let request = try JSONRequest(head, target, id: id) { prefersQuery throws(HTTPFailure) in
+            try call(named: path[3], of: path[1], prefersQuery: prefersQuery)
+        }
+        guard (1...255).contains(id.utf8.count) else {
+            throw HTTPFailure(.invalidID, "the actor's id has \(id.utf8.count) bytes; it must have 1 to 255")
+        }
+        return request
+    }
 
     /// A name that both an open message and a query have means the message, unless `prefersQuery`.
-    func call(named name: String, of kind: String, prefersQuery: Bool) throws(HTTPFailure) -> JSONCall {
+    private func call(named name: String, of kind: String, prefersQuery: Bool) throws(HTTPFailure) -> JSONCall {
         func unknown(_ reason: HTTPFailure.Reason, _ text: String) -> HTTPFailure {
             var failure = HTTPFailure(reason, text)
             failure.undecodable = ReleaseOutline.subject(ofMessage: name, to: kind)
@@ -40,11 +60,11 @@ final class JSONCallTable: Sendable {
         guard let all = calls[kind] else {
             throw unknown(.unknownKind, "there is no kind \(ActorNames.shown(name: kind)); see GET /actors")
         }
-        let named = all.filter { $0.name == name }
+        let named = all.filter { $0.labels?.name == name }
         guard let last = named.last else {
             throw unknown(
                 .unknownCall, "\(kind) has no message or query \(ActorNames.shown(name: name)); see GET /actors")
         }
-        return prefersQuery || !named[0].isOpenToClients ? last : named[0]
+        return prefersQuery || named[0].refusal("") != nil ? last : named[0]
     }
 }

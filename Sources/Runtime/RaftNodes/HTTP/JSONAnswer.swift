@@ -1,5 +1,7 @@
-/// A response to an HTTP client of actors, or a part of one.
-enum ActorAnswer: HTTPAnswer {
+internal import RaftTransport
+
+/// A response to an HTTP client, or a part of one.
+enum JSONAnswer: HTTPAnswer {
     case result([UInt8], isQuery: Bool)
     case event([UInt8])
     case failure(HTTPFailure)
@@ -11,7 +13,7 @@ enum ActorAnswer: HTTPAnswer {
         }
     }
 
-    func replaced(by status: RPCStatus) -> ActorAnswer? {
+    func replaced(by status: RPCStatus) -> JSONAnswer? {
         guard case .result(_, let isQuery) = self else { return nil }
         return .failure(HTTPFailure(isQuery ? .overloaded : .outcomeUnknown, status.message, mayHaveApplied: !isQuery))
     }

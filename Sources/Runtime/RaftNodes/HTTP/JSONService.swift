@@ -1,6 +1,9 @@
-/// Checks the requests of one HTTP connection on its event loop, and passes on those that may reach an actor.
-struct ActorHTTPService: HTTPService {
-    typealias Answer = ActorAnswer
+internal import RaftProcess
+internal import RaftTransport
+
+/// Checks the requests of one HTTP connection on its event loop, and passes on those that may reach the program.
+struct JSONService: HTTPService {
+    typealias Answer = JSONAnswer
 
     protocol Server: Sendable {
         var hasEnded: Bool { get }
@@ -10,17 +13,16 @@ struct ActorHTTPService: HTTPService {
     }
 
     let server: any Server
-    let table: JSONCallTable
+    let table: any JSONCallTable
     let connection: AcceptedConnection
-    /// Each connection has its own, so that a program's code that hangs there stops no other.
+    /// On a host each connection has its own, so that a program's code that hangs there stops no other.
     let executor: (any TaskExecutor)?
     var monitor: CallMonitor?
     var health = HealthCheck()
     var readers: MessageReaders?
 
     var streamType: String { EventStream.mediaType }
-    /// Below the limit of other messages, because JSON takes many times its size while it is decoded.
-    var maximumBodyBytes: Int { min(connection.limits.maximumMessageBytes, 1 << 20) }
+    var maximumBodyBytes: Int { min(connection.limits.maximumMessageBytes, JSONCall.maximumBytes) }
     var hasEnded: Bool { server.hasEnded }
 
     func page(for refusal: HTTPRefusal) -> HTTPPage { HTTPFailure(refusal).page }
@@ -35,7 +37,7 @@ struct ActorHTTPService: HTTPService {
             }
         } catch {
             let failure = error.considering(readers)
-            connection.ended(HTTPCall.method, failure.reason.code)
+            connection.ended(table.countedMethod, failure.reason.code)
             answers.post(.failure(failure))
         }
         return HTTPExchange()
@@ -54,7 +56,7 @@ struct ActorHTTPService: HTTPService {
     }
 
     private func begin(
-        _ request: ActorRequest, body: [UInt8], answers: AnswerQueue<Answer>
+        _ request: JSONRequest, body: [UInt8], answers: AnswerQueue<Answer>
     ) throws(HTTPFailure) -> HTTPExchange {
         let slot: CallSlot
         do throws(HTTPFailure) { slot = try admit(request) } catch {
@@ -67,14 +69,12 @@ struct ActorHTTPService: HTTPService {
         return HTTPExchange(observer: call.stream)
     }
 
-    /// The group checks the rights again. Refusing here keeps such callers from the program's decoders.
-    private func admit(_ request: ActorRequest) throws(HTTPFailure) -> CallSlot {
+    /// The replica checks the rights again. Refusing here keeps such callers from the program's decoders.
+    private func admit(_ request: JSONRequest) throws(HTTPFailure) -> CallSlot {
         let caller = connection.principal
         let method = request.call.method
         guard method.admits(caller) else { throw denial(method.refusal(of: caller)) }
-        guard request.call.isOpenToClients else {
-            throw denial("\(request.subject.text): only actors and hosts may send it")
-        }
+        if let reason = request.call.refusal(request.id) { throw denial(reason) }
         guard let slot = connection.beginCall() else {
             throw HTTPFailure(.overloaded, "too many calls are in progress for \(caller); wait for some to end")
         }

@@ -1,3 +1,5 @@
+internal import RaftTransport
+
 /// An item of `Accept` or `Content-Type`.
 struct MediaType {
     /// In lower case, and without parameters.

@@ -1,7 +1,10 @@
-/// An error as an HTTP client of actors gets it.
-struct HTTPFailure: Error {
-    /// Clients rely on these names and on their statuses: see docs/actors/http.md.
-    enum Reason: String {
+internal import RaftRouting
+internal import RaftTransport
+
+/// An error as an HTTP client gets it.
+package struct HTTPFailure: Error {
+    /// Clients rely on these names and on their statuses: see docs/library/http.md.
+    package enum Reason: String {
         case malformed, invalidJSON, invalidID, invalidKey, invalidParameter, notAQuery
         case notAuthorized, unknownPath, unknownKind, unknownCall, wrongMethod
         case tooSlow, tooLarge, unsupportedMediaType, keyReused, refused, overloaded, headerTooLarge
@@ -39,7 +42,7 @@ struct HTTPFailure: Error {
         }
     }
 
-    static let stopping = HTTPFailure(.unavailable, "this host is stopping; call another one")
+    static let stopping = HTTPFailure(.unavailable, "this process is stopping; call another one")
 
     let reason: Reason
     let message: String
@@ -50,9 +53,9 @@ struct HTTPFailure: Error {
     private var field: [JSONFault.Step]?
     private var allowedMethods: String?
     /// The message that this release does not know or cannot decode, as a `ReleaseOutline` names it.
-    var undecodable: String?
+    package var undecodable: String?
 
-    init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false, isFromReplica: Bool = false) {
+    package init(_ reason: Reason, _ message: String, mayHaveApplied: Bool = false, isFromReplica: Bool = false) {
         self.reason = reason
         self.message = message
         self.mayHaveApplied = mayHaveApplied
@@ -105,7 +108,7 @@ struct HTTPFailure: Error {
         if error.reason == .node(.replyDropped) { return .lostResult }
         if error.code == .outcomeUnknown { return .outcomeUnknown }
         switch error.reason {
-        // Without this reason, `notAuthorized` is about the certificate of a host.
+        // Without this reason, `notAuthorized` is about the certificate of a member.
         case .node(.notAuthorized): return .notAuthorized
         case .node(.tooLarge): return .tooLarge
         case .node(.overloaded): return .overloaded

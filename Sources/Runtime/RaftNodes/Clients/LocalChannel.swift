@@ -1,5 +1,8 @@
+internal import RaftRouting
+internal import RaftTransport
+
 /// Makes calls within the process. The handlers keep the timeouts.
-final class LocalChannel: Channel, DirectChannel {
+package final class LocalChannel: Channel, DirectChannel {
     private typealias Answer = Result<[UInt8], RPCStatus>
     private struct Caller { let completion: @Sendable (Answer) -> Void }
     private struct State {
@@ -10,14 +13,14 @@ final class LocalChannel: Channel, DirectChannel {
     }
     private let state: Locked<State>
 
-    init(_ service: DirectService) { state = Locked(State(service: service)) }
+    package init(_ service: DirectService) { state = Locked(State(service: service)) }
 
-    var isOpen: Bool { state.withLock { $0.service != nil } }
-    var isInDoubt: Bool { false }
-    var roundTrip: Duration? { .zero }
-    var direct: (any DirectChannel)? { self }
+    package var isOpen: Bool { state.withLock { $0.service != nil } }
+    package var isInDoubt: Bool { false }
+    package var roundTrip: Duration? { .zero }
+    package var direct: (any DirectChannel)? { self }
 
-    func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
+    package func call(_ method: Method, _ request: [UInt8], timeout: Duration) async throws(RPCStatus) -> [UInt8] {
         let number = nextNumber()
         let answer: Answer = await withTaskCancellationHandler {
             await withCheckedContinuation { task in
@@ -31,7 +34,7 @@ final class LocalChannel: Channel, DirectChannel {
         return try answer.get()
     }
 
-    func call(
+    package func call(
         _ method: Method, _ request: [UInt8], timeout: Duration, endsInDoubt: Bool,
         completion: @escaping @Sendable (Result<[UInt8], RPCStatus>) -> Void
     ) {
@@ -55,7 +58,7 @@ final class LocalChannel: Channel, DirectChannel {
             return service
         }
         guard let service else {
-            let status = RPCStatus(.cancelled, "the caller cancelled, or the host has stopped", wasSent: false)
+            let status = RPCStatus(.cancelled, "the caller cancelled, or the process has stopped", wasSent: false)
             return caller.completion(.failure(status))
         }
         service.call(method, request, timeout: timeout) { self.end(number, $0) }
@@ -65,13 +68,13 @@ final class LocalChannel: Channel, DirectChannel {
         state.withLock { $0.waiting.removeValue(forKey: number) }?.completion(answer)
     }
 
-    func close() {
+    package func close() {
         for caller in state.withLock({ exchange(&$0, with: State()) }).waiting.valuesByKey {
-            caller.completion(.failure(RPCStatus(.unavailable, "the host has stopped")))
+            caller.completion(.failure(RPCStatus(.unavailable, "the process has stopped")))
         }
     }
 
-    func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
+    package func openStream(_ method: Method, _ listener: any ClientStreamListener) -> any ClientStream {
         listener.ended(RPCStatus(.unimplemented, "a group has no stream \(method.name)", wasSent: false))
         return EndedStream()
     }
