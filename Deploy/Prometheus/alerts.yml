@@ -213,7 +213,7 @@ groups:
       - alert: RaftCallsFail
         expr: |
           sum by (job) (rate(raft_requests_total{method=~"raft.client.*|etcdserverpb.*",status=~"unavailable|deadlineExceeded|resourceExhausted|internal"}[5m]))
-            / sum by (job) (rate(raft_requests_total{method=~"raft.client.*|etcdserverpb.*"}[5m])) > 0.05
+            / sum by (job) (rate(raft_requests_total{method=~"raft.client.*|etcdserverpb.*",method!~".*/ListMembers"}[5m])) > 0.05
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -232,6 +232,51 @@ void   raft__client__v1__report_writes_response__free_unpacked
   assert(message->base.descriptor == &raft__client__v1__report_writes_response__descriptor);
   protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
 }
+void   raft__client__v1__list_members_response__init
+                     (Raft__Client__V1__ListMembersResponse         *message)
+{
+  static const Raft__Client__V1__ListMembersResponse init_value = RAFT__CLIENT__V1__LIST_MEMBERS_RESPONSE__INIT;
+  *message = init_value;
+}
+size_t raft__client__v1__list_members_response__get_packed_size
+                     (const Raft__Client__V1__ListMembersResponse *message)
+{
+  assert(message->base.descriptor == &raft__client__v1__list_members_response__descriptor);
+  return protobuf_c_message_get_packed_size ((const ProtobufCMessage*)(message));
+}
+size_t raft__client__v1__list_members_response__pack
+                     (const Raft__Client__V1__ListMembersResponse *message,
+                      uint8_t       *out)
+{
+  assert(message->base.descriptor == &raft__client__v1__list_members_response__descriptor);
+  return protobuf_c_message_pack ((const ProtobufCMessage*)message, out);
+}
+size_t raft__client__v1__list_members_response__pack_to_buffer
+                     (const Raft__Client__V1__ListMembersResponse *message,
+                      ProtobufCBuffer *buffer)
+{
+  assert(message->base.descriptor == &raft__client__v1__list_members_response__descriptor);
+  return protobuf_c_message_pack_to_buffer ((const ProtobufCMessage*)message, buffer);
+}
+Raft__Client__V1__ListMembersResponse *
+       raft__client__v1__list_members_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data)
+{
+  return (Raft__Client__V1__ListMembersResponse *)
+     protobuf_c_message_unpack (&raft__client__v1__list_members_response__descriptor,
+                                allocator, len, data);
+}
+void   raft__client__v1__list_members_response__free_unpacked
+                     (Raft__Client__V1__ListMembersResponse *message,
+                      ProtobufCAllocator *allocator)
+{
+  if(!message)
+    return;
+  assert(message->base.descriptor == &raft__client__v1__list_members_response__descriptor);
+  protobuf_c_message_free_unpacked ((ProtobufCMessage*)message, allocator);
+}
 void   raft__client__v1__register_session_request__init
                      (Raft__Client__V1__RegisterSessionRequest         *message)
 {
@@ -1294,6 +1339,70 @@ const ProtobufCMessageDescriptor raft__client__v1__report_writes_response__descr
   raft__client__v1__report_writes_response__field_indices_by_name,
   1,  raft__client__v1__report_writes_response__number_ranges,
   (ProtobufCMessageInit) raft__client__v1__report_writes_response__init,
+  NULL,NULL,NULL    /* reserved[123] */
+};
+static const ProtobufCFieldDescriptor raft__client__v1__list_members_response__field_descriptors[3] =
+{
+  {
+    "others",
+    1,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_STRING,
+    offsetof(Raft__Client__V1__ListMembersResponse, n_others),
+    offsetof(Raft__Client__V1__ListMembersResponse, others),
+    NULL,
+    &protobuf_c_empty_string,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "serves",
+    2,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_BOOL,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ListMembersResponse, serves),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+  {
+    "index",
+    3,
+    PROTOBUF_C_LABEL_NONE,
+    PROTOBUF_C_TYPE_UINT64,
+    0,   /* quantifier_offset */
+    offsetof(Raft__Client__V1__ListMembersResponse, index),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
+};
+static const unsigned raft__client__v1__list_members_response__field_indices_by_name[] = {
+  2,   /* field[2] = index */
+  0,   /* field[0] = others */
+  1,   /* field[1] = serves */
+};
+static const ProtobufCIntRange raft__client__v1__list_members_response__number_ranges[1 + 1] =
+{
+  { 1, 0 },
+  { 0, 3 }
+};
+const ProtobufCMessageDescriptor raft__client__v1__list_members_response__descriptor =
+{
+  PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+  "raft.client.v1.ListMembersResponse",
+  "ListMembersResponse",
+  "Raft__Client__V1__ListMembersResponse",
+  "raft.client.v1",
+  sizeof(Raft__Client__V1__ListMembersResponse),
+  3,
+  raft__client__v1__list_members_response__field_descriptors,
+  raft__client__v1__list_members_response__field_indices_by_name,
+  1,  raft__client__v1__list_members_response__number_ranges,
+  (ProtobufCMessageInit) raft__client__v1__list_members_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
 static const ProtobufCFieldDescriptor raft__client__v1__register_session_request__field_descriptors[1] =

@@ -17,7 +17,10 @@ public struct RaftService<Machine: StateMachine>: Service {
     public let node: RaftNode<Machine>
 
     /// - Parameter node: A node that was not started yet.
-    public init(_ node: RaftNode<Machine>) { self.node = node }
+    public init(_ node: RaftNode<Machine>) {
+        self.node = node
+        node.endWaitsWithServiceGroups()
+    }
 
     /// Runs the node until the group shuts down or the task is cancelled.
     ///
@@ -35,5 +38,15 @@ public struct RaftService<Machine: StateMachine>: Service {
         } onGracefulShutdown: {
             node.beginGracefulShutdown()
         }
+    }
+}
+
+extension RaftNode {
+    /// From now on, a wait ends when the service group of its task shuts down.
+    package func endWaitsWithServiceGroups() {
+        let shutdown = ServiceShutdown(on: loop) { handler, body in
+            await withGracefulShutdownHandler(operation: body, onGracefulShutdown: handler)
+        }
+        serviceShutdown.withLock { $0 = shutdown }
     }
 }

@@ -14,6 +14,7 @@
 @_exported public import protocol ArgumentParser.ParsableCommand
 @_exported public import struct ArgumentParser.ValidationError
 @_exported public import struct RaftProcess.BackupSettings
+@_exported public import enum RaftProcess.MetricsPort
 @_exported public import struct RaftProcess.ProcessOptions
 @_exported public import struct RaftRouting.AdminClient
 @_exported public import protocol RaftRouting.ClusterAdministration

@@ -50,6 +50,52 @@ struct RaftServiceTests {
         #expect(node.status.role == .stopped && node.status.stopReason == nil)
     }
 
+    private struct Job: Service {
+        let body: @Sendable () async throws -> Void
+        func run() async throws { try await body() }
+    }
+
+    /// Runs `body` as a service beside the node, and shuts the group down once it calls `ready`.
+    private func shutDown(
+        beside body: @escaping @Sendable (RaftNode<Counter>, _ ready: () -> Void) async throws -> Void
+    ) async throws {
+        let node = try node()
+        let (request, ready) = AsyncStream.makeStream(of: Void.self)
+        let job = Job {
+            try await node.untilLeader()
+            try await body(node) { ready.finish() }
+        }
+        let group = ServiceGroup(services: [RaftService(node), job], logger: logger)
+        let running = Task { try await group.run() }
+        for await _ in request {}
+        await group.triggerGracefulShutdown()
+        try await running.value
+        #expect(node.status.role == .stopped && node.status.stopReason == nil)
+    }
+
+    @Test("A shutdown ends the streams of another service without an error, also those of a busy state")
+    func streams() async throws {
+        try await shutDown { node, ready in
+            for try await _ in node.state.changes(of: { $0.total }) { ready() }
+            for try await _ in node.state.changes(of: { $0.total }) { try await node.propose(.init()) }
+            for await _ in node.statuses {}
+            for await _ in node.events {}
+        }
+    }
+
+    @Test("A shutdown fails the waits of another service that are not met, and only those")
+    func waits() async throws {
+        try await shutDown { node, ready in
+            async let state = #expect(throws: RaftError.self) { try await node.state.until { $0.total < 0 } }
+            ready()
+            let status = await #expect(throws: RaftError.self) { try await node.untilApplied(1_000_000) }
+            #expect(await [state?.code, status?.code] == [.stopped, .stopped])
+            try await node.untilLeader()
+            try await node.propose(.init())
+            try await node.state.until { $0.total == 1 }
+        }
+    }
+
     /// Asks for a shutdown, and runs the node only once that has begun.
     private struct Late: Service {
         let service: RaftService<Counter>

@@ -2,7 +2,7 @@ extension RaftNode {
     // MARK: Sequences
 
     /// The node's current status, followed by each new status. A slow consumer sees only the latest one. The stream
-    /// ends when the node ends, and does not keep the node running.
+    /// ends when the node ends or the reader's service group shuts down, and does not keep the node running.
     public var statuses: AsyncStream<NodeStatus> { statuses(awaitingCommits: settings.environment.knowsAllWaiters) }
 
     /// - Parameter awaitingCommits: whether the consumer counts among the ``CommitWaiters``.
@@ -23,12 +23,12 @@ extension RaftNode {
             waiters?.endWait()
         }
         handle.watch(watcher)
-        return stream
+        return endingAtShutdown(stream, continuation)
     }
 
     /// The events of this node from here on, one for each change, in order. Up to 1024 events are buffered. A slow
     /// consumer misses the events that do not fit; ``NodeEvent/missed(_:)`` then gives their number. The stream ends
-    /// when the node ends, and does not keep the node running.
+    /// like ``statuses``.
     public var events: AsyncStream<NodeEvent> { events(keeping: 1024) }
 
     func events(keeping count: Int) -> AsyncStream<NodeEvent> {
@@ -43,7 +43,7 @@ extension RaftNode {
         }
         continuation.onTermination = { _ in watcher.end() }
         handle.watch(watcher)
-        return stream
+        return endingAtShutdown(stream, continuation)
     }
 
     /// Publishes in ``events`` that certificates were reloaded, which the node cannot detect itself.
@@ -85,40 +85,64 @@ extension RaftNode {
     ///     and it must not call this node.
     /// - Returns: The first status that satisfies the condition.
     /// - Throws: ``RaftError/Code/deadlineExceeded``, ``RaftError/Code/stopped``, ``RaftError/Code/cancelled``, or the
-    ///   ``RaftError`` that `isDue` throws.
+    ///   ``RaftError`` that `isDue` throws. It throws `stopped` also a second after the task's service group begins to shut down.
     @discardableResult
     public func until(
         within timeout: Duration? = nil, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool
     ) async throws(RaftError) -> NodeStatus {
+        try await until(within: timeout, endsAtShutdown: true, isDue)
+    }
+
+    /// - Parameter endsAtShutdown: false for the library's own work that goes on during a shutdown.
+    @discardableResult
+    package func until(
+        within timeout: Duration?, endsAtShutdown: Bool, _ isDue: @escaping @Sendable (NodeStatus) throws -> Bool
+    ) async throws(RaftError) -> NodeStatus {
         let slot = PendingCallSlot()
+        let shutdown = endsAtShutdown ? serviceShutdown.withLock { $0 } : nil
         commitWaiters.beginWait()
         defer {
             commitWaiters.endWait()
             handle.watchers.noteAbandoned()
         }
-        return try await waiting(slot) { done in
-            let call = PendingStatus(done)
-            handle.watch(StatusWait(call, isDue))
-            slot.set(call)
-            deadlines.add(call, within: timeout, "the condition was not met")
+        return try await shutdown.limiting(isGraceful: true) { onShutdown throws(RaftError) in
+            try await waiting(slot) { done in
+                let call = PendingStatus(done)
+                handle.watch(StatusWait(call, isDue))
+                slot.set(call)
+                deadlines.add(call, within: timeout, "the condition was not met")
+                onShutdown { call.fail($0) }
+            }
+        }
+    }
+
+    /// For a condition that a removed node will not come to meet.
+    @discardableResult
+    private func untilAsMember(within timeout: Duration?, _ isDue: @escaping @Sendable (NodeStatus) -> Bool)
+        async throws(RaftError) -> NodeStatus
+    {
+        try await until(within: timeout) { status in
+            if isDue(status) { return true }
+            if status.isRemoved { throw RaftError(removed: status.id) }
+            return false
         }
     }
 
     /// Waits until this node knows a leader, which may be itself.
     ///
-    /// - Throws: The same errors as ``until(within:_:)``.
+    /// - Throws: The errors of ``until(within:_:)``, and ``RaftError/Code/notLeader`` once the node is removed.
     @discardableResult
     public func untilLeader(within timeout: Duration? = nil) async throws(RaftError) -> LeaderHint {
-        let status = try await until(within: timeout) { $0.leader != nil }
+        let status = try await untilAsMember(within: timeout) { $0.leader != nil }
         guard let leader = status.leader else { throw RaftError(.notLeader, "no leader is known") }
         return leader
     }
 
     /// Waits until this node has applied the entry at this index.
     ///
-    /// - Throws: The same errors as ``until(within:_:)``.
+    /// - Throws: The errors of ``until(within:_:)``, and ``RaftError/Code/notLeader`` once the node is removed.
     public func untilApplied(_ index: LogIndex, within timeout: Duration? = nil) async throws(RaftError) {
-        try await until(within: timeout) { $0.lastApplied >= index }
+        try await untilAsMember(within: timeout) { $0.lastApplied >= index }
     }
 
     /// Waits until every member can apply commands of this version (``Configuration/applicationVersion``), so that they may be
@@ -127,9 +151,9 @@ extension RaftNode {
     /// ``NodeStatus/applicationVersion`` says the same without waiting. `docs/library/change-your-program.md` shows how to add a command, or a field to
     /// one, while the cluster runs.
     ///
-    /// - Throws: The same errors as ``until(within:_:)``.
+    /// - Throws: The errors of ``until(within:_:)``, and ``RaftError/Code/notLeader`` once the node is removed.
     public func untilEveryMemberApplies(version: UInt32, within timeout: Duration? = nil) async throws(RaftError) {
-        try await until(within: timeout) { $0.applicationVersion >= version }
+        try await untilAsMember(within: timeout) { $0.applicationVersion >= version }
     }
 
     /// Waits until this node knows that a configuration is committed, or that a later one has replaced it.
@@ -138,7 +162,7 @@ extension RaftNode {
     /// - Throws: ``RaftError/Code/membershipChanged`` if the configuration can no longer be committed, because another
     ///   leader has overwritten its entry. Otherwise the same errors as ``until(within:_:)``.
     package func untilCommitted(configuration entry: LogID, within timeout: Duration? = nil) async throws(RaftError) {
-        try await until(within: timeout) { status in
+        try await until(within: timeout, endsAtShutdown: false) { status in
             guard status.commitIndex >= entry.index else { return false }
             guard status.configurationID.index > entry.index || status.configurationID == entry else {
                 throw RaftError(

@@ -1,7 +1,7 @@
 extension RaftNode {
     /// Runs `body` each time this node has become leader and has applied every entry of earlier leaders. Its task is
     /// cancelled when the node no longer leads, and must end before the next one begins. Returns when the calling task is
-    /// cancelled, the node has stopped, or the service group of its `RaftNodeService` shuts down.
+    /// cancelled, the node has stopped, or the task's service group shuts down.
     ///
     /// The writes and proposals of `body` to this node are accepted only in its term, and otherwise fail with
     /// ``RaftError/Code/leaderChanged``. That holds for its child tasks and each `Task` too, but not for `Task.detached`.
@@ -14,7 +14,7 @@ extension RaftNode {
         try await endingAtShutdown { try await self.runInEachTerm(body) }
     }
 
-    /// A service group stops its services one by one, so one that waited for the node to stop would wait for ever.
+    /// Cancels `body` when the service group of the calling task shuts down.
     package func endingAtShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws {
         guard let shutdown = serviceShutdown.withLock({ $0 }) else { return try await body() }
         try await withThrowingTaskGroup { group in
@@ -86,14 +86,6 @@ extension ProposalOptions {
         if term == nil { options.term = TermFence.term(for: node) }
         return options
     }
-}
-
-/// How a task learns of the end of its service group.
-package struct ServiceShutdown: Sendable {
-    /// Returns when the group of the calling task shuts down, or the task is cancelled.
-    let wait: @Sendable () async -> Void
-
-    package init(wait: @escaping @Sendable () async -> Void) { self.wait = wait }
 }
 
 extension NodeStatus {

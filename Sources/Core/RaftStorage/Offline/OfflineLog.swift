@@ -1,6 +1,8 @@
 package import Raft
 
 /// The log of a stopped node, opened read-only. Its directory is locked, so that the node cannot start meanwhile.
+///
+/// ``init(unlocked:fileSystem:)`` also opens that of a running node.
 package final class OfflineLog: LogStore {
     /// The path of the data directory.
     package let path: String
@@ -18,7 +20,7 @@ package final class OfflineLog: LogStore {
     package let damage: RaftError?
     private let recovery: LogRecovery
     let fileSystem: any StorageFileSystem
-    private let lock: DirectoryLock
+    private let lock: DirectoryLock?
 
     /// - Throws: `.wrongDirectory` when `path` is not a data directory, has a newer format, or is in use; `.corrupt`
     ///   when its identity file is damaged; `.storage`.
@@ -27,34 +29,78 @@ package final class OfflineLog: LogStore {
     }
 
     /// - Parameter passesCoveredDamage: whether to begin after damage that a snapshot covers, as a start does.
-    package init(_ path: String, passesCoveredDamage: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem())
+    package convenience init(
+        _ path: String, passesCoveredDamage: Bool, fileSystem: any StorageFileSystem = POSIXFileSystem()
+    ) throws(RaftError) {
+        let path = withoutTrailingSlashes(path)
+        let identity = try Self.identity(of: path, fileSystem)
+        let lock = try DirectoryLock(path, fileSystem)
+        let pass = try Pass(path, identity, passesCoveredDamage: passesCoveredDamage, fileSystem)
+        self.init(path, identity, pass, lock, fileSystem)
+    }
+
+    /// Opens the log as it is at this moment, and does not disturb a node that runs or starts.
+    ///
+    /// Written frames never change, and a purged segment stays readable while it is open.
+    package convenience init(unlocked path: String, fileSystem: any StorageFileSystem = POSIXFileSystem())
         throws(RaftError)
     {
         let path = withoutTrailingSlashes(path)
+        let identity = try Self.identity(of: path, fileSystem)
+        func read() throws(RaftError) -> Pass {
+            // The node may purge a segment between the listing and the opening.
+            for _ in 1...3 { if let pass = try? Pass(path, identity, fileSystem) { return pass } }
+            return try Pass(path, identity, fileSystem)
+        }
+        var pass = try read()
+        if pass.damage != nil {
+            // A write in progress looks like damage, but only damage stops the next pass at the same frame.
+            let reached = pass.recovery.sequence
+            pass = try read()
+            if pass.recovery.sequence != reached { pass.damage = nil }
+        }
+        self.init(path, identity, pass, nil, fileSystem)
+    }
+
+    /// One reading of all frames.
+    private struct Pass {
+        var recovery: LogRecovery
+        var damage: RaftError?
+
+        init(
+            _ path: String, _ identity: Identity, passesCoveredDamage: Bool = false, _ fileSystem: any StorageFileSystem
+        ) throws(RaftError) {
+            recovery = LogRecovery(
+                directory: DataDirectory.logPath(path), fileSystem: fileSystem, incarnation: identity.incarnation,
+                mode: .read)
+            do throws(RaftError) {
+                if passesCoveredDamage { try recovery.runPastCoveredDamage() } else { try recovery.run() }
+                try VoteFile.check(path + "/vote", lastSegment: recovery.segments.last, fileSystem: fileSystem)
+            } catch {
+                guard error.code == .corrupt else { throw error }
+                damage = identity.isOfHost ? error.advising(host: identity.node) : error
+            }
+        }
+    }
+
+    private static func identity(of path: String, _ fileSystem: any StorageFileSystem) throws(RaftError) -> Identity {
         switch try DataDirectory.contents(of: path, fileSystem: fileSystem) {
-        case .ours(let found): identity = found
+        case .ours(let found): return found
         case .empty:
             throw RaftError(.wrongDirectory, "\(path) is empty or does not exist; name the data directory of a node")
         case .foreign(let reason): throw RaftError(.wrongDirectory, "\(path): not a data directory: \(reason)")
         }
-        lock = try DirectoryLock(path, fileSystem)
-        var recovery = LogRecovery(
-            directory: DataDirectory.logPath(path), fileSystem: fileSystem, incarnation: identity.incarnation,
-            mode: .read)
-        do throws(RaftError) {
-            if passesCoveredDamage { try recovery.runPastCoveredDamage() } else { try recovery.run() }
-            try VoteFile.check(path + "/vote", lastSegment: recovery.segments.last, fileSystem: fileSystem)
-            damage = nil
-        } catch {
-            guard error.code == .corrupt else {
-                lock.release()
-                throw error
-            }
-            damage = identity.isOfHost ? error.advising(host: identity.node) : error
-        }
+    }
+
+    private init(
+        _ path: String, _ identity: Identity, _ pass: Pass, _ lock: DirectoryLock?, _ fileSystem: any StorageFileSystem
+    ) {
         self.path = path
-        self.recovery = recovery
+        self.identity = identity
+        self.lock = lock
         self.fileSystem = fileSystem
+        recovery = pass.recovery
+        damage = pass.damage
         segmentCount = recovery.segments.count
         purged = recovery.shape.purged
         last = recovery.shape.last
@@ -116,7 +162,7 @@ package final class OfflineLog: LogStore {
     package var shortage: RaftError? { nil }
 
     /// Releases the directory's lock.
-    package func close() { lock.release() }
+    package func close() { lock?.release() }
 
-    deinit { lock.release() }
+    deinit { lock?.release() }
 }

@@ -34,7 +34,7 @@ extension CallRouter {
             return tryNext()
         }
         let limit = isRead ? min(total, options.readAttemptTimeout) : total
-        direct.call(method, request, timeout: limit, endsInDoubt: isRead && endpoints.count > 1) { [self] result in
+        direct.call(method, request, timeout: limit, endsInDoubt: isRead && hasOtherNodes) { [self] result in
             lane?.endBypass()
             do throws(RPCStatus) {
                 let answer = try result.get()

@@ -24,7 +24,7 @@ public import RaftTransport
 /// any, and so do pending calls that are safe to repeat. Other pending writes wait until the connection is given up,
 /// after six seconds. The client connects again in the background.
 public final class KeyValueClient: ClusterAdministration {
-    /// The addresses of the nodes to ask first, each `host:port`. One of them is enough.
+    /// The addresses of the nodes to ask first, each `host:port`. While none answers, the client calls the members that it has learned.
     public var endpoints: [String] { router.endpoints }
     /// The administrative calls, on the connections of this client.
     public let admin: AdminClient
@@ -40,7 +40,7 @@ public final class KeyValueClient: ClusterAdministration {
     public convenience init(
         endpoints: [String], tls: TLSContext, group: any EventLoopGroup, options: RaftClientOptions = .init()
     ) {
-        self.init(CallRouter(endpoints: endpoints, tls: tls, group: group, options: options))
+        self.init(CallRouter.learning(endpoints: endpoints, tls: tls, group: group, options: options)())
     }
 
     package init(_ router: CallRouter) { admin = AdminClient(router) }

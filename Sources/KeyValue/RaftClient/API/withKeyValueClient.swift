@@ -26,6 +26,6 @@ public func withKeyValueClient<Value>(
 ) async throws -> Value {
     try CallRouter.check(endpoints: endpoints)
     let client = KeyValueClient(
-        CallRouter(endpoints: endpoints, tls: try TLSContext(tls), group: group, options: options))
+        CallRouter.learning(endpoints: endpoints, tls: try TLSContext(tls), group: group, options: options)())
     return try await withClosing(client, body) { await client.close() }
 }

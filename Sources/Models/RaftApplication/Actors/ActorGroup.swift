@@ -103,10 +103,7 @@ public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable
     ///     page   u32 length and text of the kind · u64 length and CBOR of a `SavedPage`
     ///
     /// After a migration, the first page has the kind `(migrated)`, and holds only the u32 version of that migration.
-    private static var header: [UInt8] { Array("RAFTACT1".utf8) }
-
-    /// Stands in the place of a kind, with ``migratedVersion`` as its page.
-    private static var migratedName: String { "(migrated)" }
+    private static var header: [UInt8] { ActorPages.header }
 
     /// The group's index and the number of groups.
     private var place: [UInt32] { index.map { [UInt32($0), UInt32(Service.groupCount)] } ?? [0, 1] }
@@ -117,7 +114,7 @@ public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable
             var front = Self.header
             for number in place { front.put(number) }
             if migratedVersion > 0 {
-                front.put(counted: Array(Self.migratedName.utf8))
+                front.put(counted: Array(ActorPages.migratedName.utf8))
                 front.put(UInt64(MemoryLayout<UInt32>.size))
                 front.put(migratedVersion)
             }
@@ -135,12 +132,8 @@ public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable
     }
 
     public mutating func restore(_ contents: inout SnapshotContents, through last: LogID) throws {
-        let bytes = try contents.all()
-        guard bytes.starts(with: Self.header) else {
-            throw RaftError(.corrupt, "the snapshot holds no actors; is it of another program?")
-        }
-        var reader = ByteReader(bytes.dropFirst(Self.header.count), of: "snapshot of actors")
-        let found = [try reader.take(UInt32.self), try reader.take(UInt32.self)]
+        var pages = try ActorPages(contents.all()[...])
+        let found = pages.place
         // Without an index it is also used to try any group's data.
         guard found == place || index == nil else {
             throw RaftError(
@@ -149,10 +142,9 @@ public struct ActorGroup<Service: ActorService>: ReplicatedApplication, Sendable
             )
         }
         self = Self(index: index, observer: tables.first?.observer)
-        while !reader.rest.isEmpty {
-            let name = String(decoding: try reader.takeCounted(), as: UTF8.self)
-            var page = ByteReader(try reader.take(count: Int(clamping: reader.take(UInt64.self))), of: "page of actors")
-            if name == Self.migratedName {
+        while let (name, bytes) = try pages.next() {
+            var page = ByteReader(bytes, of: "page of actors")
+            if name == ActorPages.migratedName {
                 // It comes first, so there is no actor to change yet.
                 migrate(to: try page.take(UInt32.self))
             } else {

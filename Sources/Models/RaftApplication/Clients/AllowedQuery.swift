@@ -40,7 +40,7 @@ package struct AllowedQuery<Machine: StateMachine>: Sendable {
             }
             guard known.isEmpty else {
                 let topic = (query as? any TopicQuery)?.topic
-                return Admitted(topic: topic, answering: try Self.answering(query, unless: known))
+                return Admitted(topic: topic, answering: Self.answering(query, unless: known))
             }
             return Admitted { machine in
                 let answer = try query.answer(from: machine)
@@ -51,15 +51,14 @@ package struct AllowedQuery<Machine: StateMachine>: Sendable {
 
     private static func answering<Asked: Query>(
         _ query: Asked, unless knownBytes: [UInt8]
-    ) throws -> Answering where Asked.Machine == Machine {
-        let known: Asked.Answer
-        do { known = try CodedValue.message(Asked.Answer.self, from: knownBytes, isStrict: false) } catch {
-            throw ClientRefusal.invalid(ClientRefusal.reason(unreadable: "known answer", by: Machine.self, error))
-        }
-        return { [known] machine in
+    ) -> Answering where Asked.Machine == Machine {
+        // The answer of another release may be unreadable here. It then counts as changed, and the client gets ours.
+        let known = Result { try CodedValue.message(Asked.Answer.self, from: knownBytes, isStrict: false) }
+        return { machine in
             let answer = try query.answer(from: machine)
+            if case .success(let known) = known, answer == known { return nil }
             // An answer with NaN, or with a property that is not coded, differs from its own decoded form.
-            if answer == known || (try? CodedValue.message(answer)) == knownBytes { return nil }
+            if (try? CodedValue.message(answer)) == knownBytes { return nil }
             return { try CodedValue.message(answer) }
         }
     }

@@ -128,7 +128,7 @@ private struct Attempt: Sendable {
                     ended(error)
                 }
             }
-            group.addTask { _ = try? await node.until(within: timeout) { !$0.leads(in: term) } }
+            group.addTask { _ = try? await node.until(within: timeout, endsAtShutdown: false) { !$0.leads(in: term) } }
             await group.next()
             group.cancelAll()
         }

@@ -20,6 +20,7 @@ typedef struct Raft__Client__V1__AwaitCopiesRequest Raft__Client__V1__AwaitCopie
 typedef struct Raft__Client__V1__AwaitCopiesResponse Raft__Client__V1__AwaitCopiesResponse;
 typedef struct Raft__Client__V1__ReportWritesRequest Raft__Client__V1__ReportWritesRequest;
 typedef struct Raft__Client__V1__ReportWritesResponse Raft__Client__V1__ReportWritesResponse;
+typedef struct Raft__Client__V1__ListMembersResponse Raft__Client__V1__ListMembersResponse;
 typedef struct Raft__Client__V1__RegisterSessionRequest Raft__Client__V1__RegisterSessionRequest;
 typedef struct Raft__Client__V1__RegisterSessionResponse Raft__Client__V1__RegisterSessionResponse;
 typedef struct Raft__Client__V1__KeepSessionRequest Raft__Client__V1__KeepSessionRequest;
@@ -154,6 +155,31 @@ struct  Raft__Client__V1__ReportWritesResponse
 #define RAFT__CLIENT__V1__REPORT_WRITES_RESPONSE__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__report_writes_response__descriptor) \
     , 0 }
+
+
+/*
+ * Tells a client where else it can call. It is what this node knows, which may be out of date.
+ */
+struct  Raft__Client__V1__ListMembersResponse
+{
+  ProtobufCMessage base;
+  /*
+   * Where clients reach the other members or hosts; at most 32, and no witnesses.
+   */
+  size_t n_others;
+  char **others;
+  /*
+   * False if this node is a witness, or is no member.
+   */
+  protobuf_c_boolean serves;
+  /*
+   * The index of the configuration, by which a newer list is told from an older one; 0 on hosts.
+   */
+  uint64_t index;
+};
+#define RAFT__CLIENT__V1__LIST_MEMBERS_RESPONSE__INIT \
+ { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__list_members_response__descriptor) \
+    , 0,NULL, 0, 0 }
 
 
 /*
@@ -619,6 +645,25 @@ Raft__Client__V1__ReportWritesResponse *
 void   raft__client__v1__report_writes_response__free_unpacked
                      (Raft__Client__V1__ReportWritesResponse *message,
                       ProtobufCAllocator *allocator);
+/* Raft__Client__V1__ListMembersResponse methods */
+void   raft__client__v1__list_members_response__init
+                     (Raft__Client__V1__ListMembersResponse         *message);
+size_t raft__client__v1__list_members_response__get_packed_size
+                     (const Raft__Client__V1__ListMembersResponse   *message);
+size_t raft__client__v1__list_members_response__pack
+                     (const Raft__Client__V1__ListMembersResponse   *message,
+                      uint8_t             *out);
+size_t raft__client__v1__list_members_response__pack_to_buffer
+                     (const Raft__Client__V1__ListMembersResponse   *message,
+                      ProtobufCBuffer     *buffer);
+Raft__Client__V1__ListMembersResponse *
+       raft__client__v1__list_members_response__unpack
+                     (ProtobufCAllocator  *allocator,
+                      size_t               len,
+                      const uint8_t       *data);
+void   raft__client__v1__list_members_response__free_unpacked
+                     (Raft__Client__V1__ListMembersResponse *message,
+                      ProtobufCAllocator *allocator);
 /* Raft__Client__V1__RegisterSessionRequest methods */
 void   raft__client__v1__register_session_request__init
                      (Raft__Client__V1__RegisterSessionRequest         *message);
@@ -997,6 +1042,9 @@ typedef void (*Raft__Client__V1__ReportWritesRequest_Closure)
 typedef void (*Raft__Client__V1__ReportWritesResponse_Closure)
                  (const Raft__Client__V1__ReportWritesResponse *message,
                   void *closure_data);
+typedef void (*Raft__Client__V1__ListMembersResponse_Closure)
+                 (const Raft__Client__V1__ListMembersResponse *message,
+                  void *closure_data);
 typedef void (*Raft__Client__V1__RegisterSessionRequest_Closure)
                  (const Raft__Client__V1__RegisterSessionRequest *message,
                   void *closure_data);
@@ -1067,6 +1115,7 @@ extern const ProtobufCMessageDescriptor raft__client__v1__await_copies_request__
 extern const ProtobufCMessageDescriptor raft__client__v1__await_copies_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__report_writes_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__report_writes_response__descriptor;
+extern const ProtobufCMessageDescriptor raft__client__v1__list_members_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__register_session_request__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__register_session_response__descriptor;
 extern const ProtobufCMessageDescriptor raft__client__v1__keep_session_request__descriptor;

@@ -50,6 +50,8 @@ package enum ClientMethods {
         id: 32, name: "raft.client.v1.KeyValue/Watch", purpose: .client, roles: [.client, .clientRead])
     package static let watchWithOptions = Method(
         id: 33, name: "raft.client.v1.KeyValue/WatchWithOptions", purpose: .client, roles: [.client, .clientRead])
+    package static let listMembers = Method(
+        id: 70, name: "raft.client.v1.Cluster/ListMembers", purpose: .client, roles: [.client, .clientRead])
     package static let propose = Method(
         id: 23, name: "raft.client.v1.Machine/Propose", purpose: .client, roles: [.client])
     package static let proposeWithKey = Method(
@@ -178,6 +180,7 @@ package enum ClientMethods {
         .init(
             method: watchWithOptions, kind: .stream, request: "raft.client.v1.WatchRequest",
             response: "raft.client.v1.WatchResponse"),
+        .init(method: listMembers, kind: .unary, request: "raft.Empty", response: "raft.client.v1.ListMembersResponse"),
         .init(
             method: propose, kind: .unary, request: "raft.client.v1.ProposeRequest",
             response: "raft.client.v1.ProposeResponse"),

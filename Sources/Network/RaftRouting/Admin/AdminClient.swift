@@ -11,7 +11,7 @@ public struct AdminClient: ClusterAdministration {
     /// Connects with the first call. Call ``ClusterAdministration/close()`` in the end.
     ///
     /// - Parameters:
-    ///   - endpoints: `host:port` of some members; any one of them is enough.
+    ///   - endpoints: `host:port` of some members, of which one must answer. It learns no others but the leader.
     ///   - name: for hosts of many groups, the group to administer.
     ///   - tls: a certificate of role `admin`.
     ///   - options: timeouts and retries.

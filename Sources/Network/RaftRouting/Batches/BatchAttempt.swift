@@ -107,7 +107,7 @@ final class BatchAttempt: Sendable {
     /// - Parameter first: the first call that has no result yet.
     private func call(_ method: Method, _ request: [UInt8], from first: Int, now: Duration) {
         let timeout = max(endTime - now, .milliseconds(1))
-        channel.call(method, request, timeout: timeout, endsInDoubt: isRepeatable && router.endpoints.count > 1) {
+        channel.call(method, request, timeout: timeout, endsInDoubt: isRepeatable && router.hasOtherNodes) {
             [self] answer in
             do throws(RPCStatus) {
                 try take(CallRouter.read(answer.get(), response), from: first)

@@ -157,7 +157,7 @@ extension CallRouter {
         _ method: Method, _ request: [UInt8], to place: NodeFinder.Place, isRepeatable: Bool, within left: Duration,
         among open: OpenAttempts?
     ) async -> OpenAttempts.Outcome {
-        let endsInDoubt = isRepeatable && endpoints.count > 1 && request.count <= Self.maximumBytesToRepeatEarly
+        let endsInDoubt = isRepeatable && hasOtherNodes && request.count <= Self.maximumBytesToRepeatEarly
         if let open {
             return await open.ask(place.endpoint, within: left) { timeout in
                 do throws(RPCStatus) {
@@ -220,7 +220,7 @@ extension CallRouter {
         guard method.purpose != .admin || generations == nil else { return nil }
         guard let endpoint = first ?? usual,
             let channel = pool.openChannel(to: endpoint, purpose: method.purpose),
-            !channel.isInDoubt || endpoints.count == 1
+            !channel.isInDoubt || !hasOtherNodes
         else { return nil }
         return NodeFinder.Place(endpoint: endpoint, channel: channel)
     }
@@ -243,8 +243,8 @@ extension CallRouter {
     /// Looks at all connections.
     func survey(_ purpose: Purpose) -> Route.View {
         let links = pool.links(to: directory.withLock { $0.endpoints }, purpose: purpose)
-        let now = clock.now
-        return directory.withLock { $0.survey(links, now: now) }
+        let (now, learned) = (clock.now, members?.learned)
+        return directory.withLock { $0.survey(links, learned: learned, now: now) }
     }
 
     /// Remembers the leader. Neither a read nor a forwarded write proves that the node leads.

@@ -17,6 +17,8 @@ package final class CallRouter: Sendable {
     package let tls: TLSContext?
     /// Nil in a simulation.
     let generations: ClientGenerations?
+    /// Nil unless the client learns the members.
+    let members: MemberWatch?
     package let clock: any ClientClock
     let random: @Sendable () -> Double
     /// Runs the client's own tasks; nil for the default executor.
@@ -52,13 +54,14 @@ package final class CallRouter: Sendable {
     package init(
         endpoints: [String], connector: any Connector, options: RaftClientOptions, clock: any ClientClock,
         random: @escaping @Sendable () -> Double, executor: (any TaskExecutor)? = nil, parent: CallRouter? = nil,
-        tls: TLSContext? = nil, generations: ClientGenerations? = nil
+        tls: TLSContext? = nil, generations: ClientGenerations? = nil, members: MemberWatch? = nil
     ) {
         let options = options.bounded
         self.endpoints = endpoints
         self.options = options
         self.tls = tls
         self.generations = generations ?? parent?.generations
+        self.members = members ?? parent?.members
         self.clock = clock
         self.random = random
         self.executor = executor

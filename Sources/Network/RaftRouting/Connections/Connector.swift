@@ -79,6 +79,7 @@ struct TLSConnector: Connector {
     let tls: TLSContext
     let group: any EventLoopGroup
     var generations: ClientGenerations?
+    var members: MemberWatch?
 
     func connect(
         to endpoint: String, purpose: Purpose, timeout: Duration
@@ -90,6 +91,7 @@ struct TLSConnector: Connector {
             let connection = try await RPCConnection.connectEagerly(
                 to: endpoint, tls: tls, purpose: purpose, on: group, timeout: timeout, generations: generations)
             connection.moveBeforeExpiry(reloads: true)
+            if purpose == .client { members?.ask(connection, at: endpoint) }
             return connection
         } catch {
             generations?.failed(at: endpoint)

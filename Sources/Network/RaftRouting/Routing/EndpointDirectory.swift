@@ -30,9 +30,12 @@ struct EndpointDirectory: Sendable {
         var servesReads: Bool { isOpen && !hasNoData }
     }
 
-    /// The client's endpoints in their order, and behind them a leader that is none of them.
+    /// The client's endpoints in their order, and behind them the spares and a leader that are none of them.
     private var entries: [Entry]
     private let endpointCount: Int
+    /// The members that the client has learned, while none of its endpoints answers; otherwise empty.
+    private var spares: [String] = []
+    private var knowsSeveralMembers = false
     /// Whether calls go to all endpoints in turn, so that all should be connected.
     private let usesAll: Bool
     /// The node that last accepted a write itself, or that another one has named as leader.
@@ -111,8 +114,17 @@ struct EndpointDirectory: Sendable {
         leader = endpoint
         reports.noteNewLeader()
         nearReads = NearReads()
+        arrangeOthers()
+    }
+
+    /// Makes the entries behind the endpoints those of the spares and the leader.
+    private mutating func arrangeOthers() {
+        let former = entries[endpointCount...]
         entries.removeSubrange(endpointCount...)
-        if !entries.contains(where: { $0.endpoint == endpoint }) { entries.append(Entry(endpoint: endpoint)) }
+        for endpoint in spares + [leader].compactMap(\.self) where !entries.contains(where: { $0.endpoint == endpoint })
+        {
+            entries.append(former.first { $0.endpoint == endpoint } ?? Entry(endpoint: endpoint))
+        }
         if let nearest, !entries.contains(where: { $0.endpoint == nearest }) { self.nearest = nil }
     }
 
@@ -121,7 +133,7 @@ struct EndpointDirectory: Sendable {
 
     // MARK: Surveys
 
-    /// Whether it is time for a ``survey(_:now:)`` and for the ``dials(now:)`` that follow from it.
+    /// Whether it is time for a ``survey(_:learned:now:)`` and for the ``dials(now:)`` that follow from it.
     mutating func isSurveyDue(now: Duration) -> Bool {
         guard now >= nextSurvey ?? now else { return false }
         // There is nothing to see when the first call begins.
@@ -130,7 +142,9 @@ struct EndpointDirectory: Sendable {
     }
 
     /// Notes the state of all connections, and returns the nodes for the next attempt of a call.
-    mutating func survey(_ links: [(endpoint: String, link: Link)], now: Duration) -> Route.View {
+    mutating func survey(_ links: [(endpoint: String, link: Link)], learned: LearnedMembers? = nil, now: Duration)
+        -> Route.View
+    {
         for (endpoint, link) in links {
             change(endpoint) { entry in
                 entry.link = link
@@ -144,6 +158,7 @@ struct EndpointDirectory: Sendable {
                 }
             }
         }
+        if let learned { chooseSpares(from: learned) }
         chooseNearest()
         let (near, far) = (entries.first { $0.endpoint == nearest }, entries.first { $0.endpoint == leader })
         nearReads.choose(nearest, at: near?.shortestRoundTrip, leaderAt: far?.shortestRoundTrip)
@@ -151,6 +166,19 @@ struct EndpointDirectory: Sendable {
             Route.Node(entry.endpoint, state(of: entry))
         }
         return Route.View(nodes: nodes, leader: leader, mayForward: mayForward(now: now))
+    }
+
+    /// The operator has chosen the endpoints, perhaps for their distance or as the only ones that a firewall lets through.
+    private mutating func chooseSpares(from learned: LearnedMembers) {
+        knowsSeveralMembers = learned.addresses.count > 1
+        let isAnswered = entries[..<endpointCount].contains { entry in
+            let state = state(of: entry)
+            return state != .silent && state != .failing && !learned.outsiders.contains(entry.endpoint)
+        }
+        let wanted = isAnswered ? [] : learned.addresses
+        guard wanted != spares else { return }
+        spares = wanted
+        arrangeOthers()
     }
 
     private mutating func chooseNearest() {
@@ -167,7 +195,7 @@ struct EndpointDirectory: Sendable {
         switch entry.link {
         case .open: .open
         // Without an alternative, calls wait for a silent node.
-        case .silent: endpointCount == 1 ? .open : .silent
+        case .silent: endpointCount == 1 && !knowsSeveralMembers ? .open : .silent
         case .closed: entry.failureCount > 0 ? .failing : .closed
         }
     }
@@ -200,14 +228,15 @@ struct EndpointDirectory: Sendable {
         return (leader, nearest, count)
     }
 
-    /// The nodes to connect to in the background: the leader, and any that may be nearer than all that answer.
+    /// The nodes to connect to in the background: the leader, any that may be nearer than all that answer, and the
+    /// endpoints for which spares stand in.
     func dials(now: Duration) -> [String] {
         let distance = entries.lazy.filter(\.servesReads).compactMap(\.roundTrip).min() ?? .zero
-        return entries.filter { entry in
+        return entries.enumerated().filter { position, entry in
             guard entry.link == .closed, now >= entry.retryAt else { return false }
-            if usesAll || entry.endpoint == leader { return true }
+            if usesAll || entry.endpoint == leader || !spares.isEmpty && position < endpointCount { return true }
             return distance > Self.ownDataCenter && (entry.roundTrip ?? .zero) < distance
-        }.map(\.endpoint)
+        }.map(\.element.endpoint)
     }
 
     /// The nodes to connect to in the background when none of the connected ones can serve a call. These may be cut off

@@ -52,6 +52,9 @@ package final class GroupClientService<Engine: ServingEngine>: Sendable {
                             "this is a host of many groups; name one with the client's `group(_:)`, or with --group"))
             }
         }
+        table.register(ClientMethods.listMembers) { [host] in
+            $0.respond(ListMembersResponse(others: host.status.addresses).encoded())
+        }
         table.onRefusal = forClients.audit.recordRefusal(of:_:)
         return table
     }

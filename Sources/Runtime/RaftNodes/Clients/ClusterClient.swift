@@ -19,7 +19,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     /// Connects with the first call. Call ``close()`` in the end, or use ``withClusterClient(_:endpoints:tls:options:_:)``.
     ///
     /// - Parameters:
-    ///   - endpoints: `host:port` of some members; any one of them is enough.
+    ///   - endpoints: `host:port` of some members. While none of them answers, the client calls the members that it has learned.
     ///   - tls: a certificate of role `client`, or `client-read` for queries. Changed files are read again.
     ///   - options: timeouts, sessions and the choice of nodes.
     /// - Throws: `RaftError.Code.transport` for a certificate that cannot be used, `RaftError.Code.invalidConfiguration`
@@ -32,7 +32,8 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
 
     package convenience init(checked endpoints: [String], tls: TLSContext, options: RaftClientOptions) {
         let routing = options.forCalls(to: Machine.self)
-        self.init(tracer: options.tracer) { CallRouter(endpoints: endpoints, tls: tls, options: routing) }
+        self.init(
+            tracer: options.tracer, connect: CallRouter.learning(endpoints: endpoints, tls: tls, options: routing))
     }
 
     package init(tracer: (any CallTracer)? = nil, connect: @escaping @Sendable () -> CallRouter) {
@@ -203,13 +204,19 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     public func changes<Asked: Query>(
         _ consistency: ReadConsistency = .linearizable, of query: Asked
     ) -> AsyncThrowingStream<Observed<Asked.Answer>, any Error> where Asked.Machine == Machine {
-        let last = Locked<AskResponse?>(nil)
+        let last = Locked<(response: AskResponse, value: Asked.Answer)?>(nil)
         return AsyncThrowingStream { [self] in
             do throws(RaftClientError) {
-                let next = try await change(
-                    of: Self.request(query, consistency), after: last.withLock { $0 }, until: nil)
-                last.withLock { $0 = next }
-                return Observed(try Self.answer(to: query, in: next.answer), at: next.index)
+                while true {
+                    let known = last.withLock { $0 }
+                    let next = try await change(
+                        of: Self.request(query, consistency), after: known?.response, until: nil)
+                    let value = try Self.answer(to: query, in: next.answer)
+                    last.withLock { $0 = (next, value) }
+                    // A node of another release may see a change in a field that this client does not have.
+                    if let known, known.value == value { continue }
+                    return Observed(value, at: next.index)
+                }
             } catch {
                 guard error.code == .cancelled else { throw error }
                 return nil

@@ -123,6 +123,11 @@ package final class DurableNode<Machine: StateMachine>: Sendable {
         return server
     }
 
+    /// Reports gauges from the state until the node is closed.
+    package func report(_ gauges: NodeOptions<Machine>.Gauges?) {
+        if let gauges { GaugeReporter.start(gauges, of: node, server.shared) }
+    }
+
     /// Reads the certificates again, and reopens the audit log.
     package func reload(_ cause: String) {
         server.shared.reloadCertificates(cause)

@@ -6,8 +6,14 @@ internal import RaftProcess
 /// `maximumRejoinCount` and `changesProcess`.
 @dynamicMemberLookup
 public struct NodeOptions<Machine: StateMachine>: Sendable {
+    /// Reads numbers from the state.
+    public typealias Gauges = @Sendable (borrowing Machine) -> [StateGauge]
+
     /// Which commands and queries clients may send.
     public var clients = ClientRules<Machine>()
+    /// Gauges for the `metrics` address, or without one for the program's backend of swift-metrics. Every member calls it every
+    /// 10 s on the state machine's thread, so keep it short. A gauge that it no longer returns disappears.
+    public var gauges: Gauges?
     package var process = ProcessOptions()
 
     public init() {}

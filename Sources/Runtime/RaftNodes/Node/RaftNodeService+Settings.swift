@@ -37,6 +37,7 @@ extension RaftNodeService {
             guard let signals else { return }
             for await _ in signals.events { durable.reload("SIGHUP") }
         }
+        durable.report(plan.gauges)
     }
 
     static func plan(_ values: SettingValues, _ defaults: (inout NodeOptions<Machine>, inout Configuration) -> Void)

@@ -20,7 +20,7 @@ public import ServiceLifecycle
 public final class RaftNodeService<Machine: StateMachine>: Service {
     /// The node, for other services. What they ask before the group runs waits for a moment.
     public var node: RaftNode<Machine> { durable.node }
-    private let durable: DurableNode<Machine>
+    let durable: DurableNode<Machine>
     private let onStart: @Sendable (DurableNode<Machine>) async -> Void
     /// What ``run()`` does besides running the node.
     private let jobs = AsyncStream.makeStream(of: (@Sendable () async throws -> Void).self)
@@ -37,6 +37,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
         let settings = try ProcessSettings(
             node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
         try await self.init(settings, machine: machine, options.clients, logger: logger) { _ in }
+        durable.report(options.gauges)
     }
 
     /// - Parameter onStart: called once the node runs, and cancelled when it has stopped.
@@ -46,7 +47,7 @@ public final class RaftNodeService<Machine: StateMachine>: Service {
     ) async throws(RaftError) {
         durable = try await DurableNode.open(settings, machine: machine, clients, logger: logger)
         self.onStart = onStart
-        node.serviceShutdown.withLock { $0 = ServiceShutdown { try? await gracefulShutdown() } }
+        node.endWaitsWithServiceGroups()
     }
 
     /// Runs the node until the group shuts down or the task is cancelled, and closes everything. Called once.

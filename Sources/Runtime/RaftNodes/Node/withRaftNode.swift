@@ -50,6 +50,7 @@ public func withRaftNode<Machine: StateMachine, Value: Sendable>(
 ) async throws -> Value {
     let settings = try ProcessSettings(
         node: id, directory: directory, listen: listen, tls: tls, members: members, options, configure)
-    return try await DurableNode.open(settings, machine: machine, options.clients, logger: logger)
-        .run(body)
+    let durable = try await DurableNode.open(settings, machine: machine, options.clients, logger: logger)
+    durable.report(options.gauges)
+    return try await durable.run(body)
 }

@@ -6,6 +6,7 @@ internal import RaftStorage
 struct NodePlan<Machine: StateMachine>: Sendable {
     private(set) var serve: ServePlan
     let clients: ClientRules<Machine>
+    let gauges: NodeOptions<Machine>.Gauges?
 
     var isWitness: Bool { serve.process.node.environment.isWitness }
 
@@ -16,6 +17,7 @@ struct NodePlan<Machine: StateMachine>: Sendable {
             plan.process.options = options.process
         }
         clients = options.clients
+        gauges = options.gauges
         // The program's defaults are the same on all members, but a witness has nothing to back up.
         if isWitness { serve.process.backup = nil }
         serve.process.resolvePaths()

@@ -18,22 +18,25 @@ enum ServedMember<Program: NodeProgram>: ServedProcess {
         let process = ProgramProcess(plan.serve, logger: logger)
         try await process.run {
             if plan.isWitness {
-                try await serve(process, settings, ClientRules(), machine: { WitnessMachine() }, work: { _ in })
+                try await serve(process, settings, ClientRules(), nil, machine: { WitnessMachine() }, work: { _ in })
             } else {
                 try await serve(
-                    process, settings, plan.clients, machine: { Program() }, work: { try await Program.run(on: $0) })
+                    process, settings, plan.clients, plan.gauges, machine: { Program() },
+                    work: { try await Program.run(on: $0) })
             }
         }
     }
 
     private static func serve<Machine>(
         _ process: ProgramProcess, _ settings: ProcessSettings, _ clients: ClientRules<Machine>,
+        _ gauges: NodeOptions<Machine>.Gauges?,
         machine: @escaping @Sendable () -> sending Machine,
         work: @escaping @Sendable (RaftNode<Machine>) async throws -> Void
     ) async throws {
         let durable = try await process.start {
             try await DurableNode.open(settings, machine: machine(), clients, logger: process.logger)
         }
+        durable.report(gauges)
         try await durable.run { node in
             let served = ProgramProcess.Served {
                 try await work(node)

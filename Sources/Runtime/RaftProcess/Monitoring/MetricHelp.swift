@@ -152,6 +152,8 @@ enum MetricHelp {
         "raft_requests_total": "The finished calls, by method and status.",
         // Labels: method. It is a histogram, which measures one call in 16 on busy connections and nodes.
         "raft_request_seconds": "The time from the arrival of a call to its answer.",
+        // See `docs/library/programs.md`.
+        "raft_program_metrics_dropped": "How often a metric of the program was left out, for its name or a limit.",
         // Labels: kind, name, type, status. The type is `message` or `query`. The status is `ok`, or the status of the
         // error as in `docs/reference/wire.md`.
         "raft_actor_calls_total": "The finished calls of actors, by kind, name, type and status.",

@@ -5,12 +5,17 @@ internal import Synchronization
 /// A backend of swift-metrics that provides its values as text in the Prometheus format (0.0.4).
 ///
 /// Timers become histograms in seconds. Characters of labels and dimensions that the format does not allow are replaced
-/// or escaped, which is enough because they come from this program and never from a caller.
+/// or escaped. That is enough for our own metrics; those of a program pass ``ProgramMetrics`` first.
 final class PrometheusMetrics: MetricsFactory {
-    private struct Key: Hashable, Comparable {
+    struct Key: Hashable, Comparable {
         let name: String
         /// The dimensions in the text format, including the braces; empty if there are none.
         let dimensions: String
+
+        init(_ label: String, _ dimensions: [(String, String)]) {
+            name = PrometheusMetrics.name(label)
+            self.dimensions = PrometheusMetrics.text(dimensions)
+        }
 
         static func < (left: Key, right: Key) -> Bool {
             (left.name, left.dimensions) < (right.name, right.dimensions)
@@ -23,7 +28,7 @@ final class PrometheusMetrics: MetricsFactory {
     private func find<Wanted: Value>(
         _ label: String, _ dimensions: [(String, String)], _ make: () -> Wanted
     ) -> Wanted {
-        let key = Key(name: Self.name(label), dimensions: Self.text(dimensions))
+        let key = Key(label, dimensions)
         return values.withLock { values in
             if let value = values[key] as? Wanted { return value }
             let value = make()
@@ -52,6 +57,8 @@ final class PrometheusMetrics: MetricsFactory {
     /// Forgets a gauge with all its dimensions.
     func removeMeters(label: String) { values.withLock { $0 = $0.filter { $0.key.name != label } } }
 
+    func remove(_ key: Key) { values.withLock { $0[key] = nil } }
+
     // All other metrics live as long as the process.
     func destroyCounter(_ handler: any CounterHandler) {}
     func destroyRecorder(_ handler: any RecorderHandler) {}
@@ -76,7 +83,7 @@ final class PrometheusMetrics: MetricsFactory {
         return text
     }
 
-    private static func name(_ label: String) -> String {
+    static func name(_ label: String) -> String {
         let text = String(
             label.unicodeScalars.map { scalar in
                 switch scalar {
@@ -113,7 +120,7 @@ private protocol Value: AnyObject, Sendable {
 private final class Count: Value, CounterHandler {
     static let kind = "counter"
     private let count = Atomic<Int64>(0)
-    func increment(by amount: Int64) { count.add(amount, ordering: .relaxed) }
+    func increment(by amount: Int64) { count.wrappingAdd(amount, ordering: .relaxed) }
     func reset() { count.store(0, ordering: .relaxed) }
     func write(_ name: String, _ dimensions: String, to text: inout String) {
         text += "\(name)\(dimensions) \(count.load(ordering: .relaxed))\n"

@@ -48,12 +48,13 @@ extension SharedServices {
         metrics.note(activity.gauges)
         metrics.note(store.gauges)
         metrics.note(["divergence_reports": Double(traps.withLock { $0 }?.divergences.count ?? 0)])
+        metrics.note(["program_metrics_dropped": Double(ProgramMetrics.shared.droppedCount)])
         metrics.note(store.links)
         let page = metrics.page(
             store.nodeStatus, certificates.status, connectionCount: server.connectionCount,
             logBytes: try? directory.logBytes(), disk: DiskSpace(of: directory.path), backups: backupStatus,
             now: TLSContext.now)
-        return page + (store.access.map(ServerMetrics.text) ?? "")
+        return page + (store.access.map(ServerMetrics.text) ?? "") + ProgramMetrics.shared.text
     }
 }
 

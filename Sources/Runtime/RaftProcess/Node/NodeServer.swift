@@ -158,7 +158,9 @@ package final class NodeServer: Sendable {
         reportQuarantines()
         shared.server.announce { [weak node] in node?.generation }
         shared.releaseClients(afterHearing: others.count)
-        shared.server.serve(.client, own.clients)
+        var clients = own.clients
+        clients.register(ClientMethods.listMembers) { $0.respond(node.withStatus(ListMembersResponse.init).encoded()) }
+        shared.server.serve(.client, clients)
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(
             node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)

@@ -26,7 +26,11 @@ package final class SharedServices: Sendable {
     /// The backend of the listener for metrics, or else the program's own; nil if no metrics are collected.
     package var metricsBackend: (any MetricsFactory)? {
         let backend = listeners.metrics?.metrics.backend ?? MetricsSystem.factory
-        return backend is NOOPMetricsHandler ? nil : backend
+        return backend is NOOPMetricsHandler || backend is ProgramMetrics ? nil : backend
+    }
+    /// The same for the program's own metrics.
+    package var programMetricsBackend: (any MetricsFactory)? {
+        listeners.metrics == nil ? metricsBackend : ProgramMetrics.shared
     }
     /// A thread for work on files that nobody waits for.
     package let preparation: ThreadLoop

@@ -3,10 +3,10 @@ internal import RaftStorage
 struct Log<Server: ServerData>: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "log", abstract: "Inspect the log of a stopped node or host.",
+            commandName: "log", abstract: "Inspect the log of a node or host.",
             discussion: """
-                These commands work on the node's data directory, and the node cannot start while one of them is running. "dump" \
-                and "verify" only read.
+                These commands work on the node's data directory. "dump" and "verify" only read. "dump" also works while the node \
+                runs; the others need a stopped node, which cannot start until they end.
                 """,
             subcommands: [LogDump<Server>.self, LogVerify<Server>.self, LogSkip<Server>.self])
     }
@@ -48,7 +48,7 @@ struct LogDump<Server: ServerData>: ParsableCommand {
     func run() throws {
         let server = group == nil && Server.isKeyValue(directory: data) ? Server.self : nil
         let log: OfflineLog
-        do throws(RaftError) { log = try OfflineLog(data) } catch { throw Failure(error) }
+        do throws(RaftError) { log = try OfflineLog(unlocked: data) } catch { throw Failure(error) }
         defer { log.close() }
         var replica: OfflineReplica?
         do throws(RaftError) {

@@ -16,7 +16,7 @@ extension ServerData {
         }
     }
 
-    /// Whether a data directory is the server's. Its node must be stopped, and nothing else may have it open.
+    /// Whether a data directory is the server's.
     static func isKeyValue(directory: String) -> Bool {
         ProgramMark(in: directory).machine == nil && holdsKeyValueData(directory)
     }

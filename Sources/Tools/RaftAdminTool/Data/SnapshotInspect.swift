@@ -1,3 +1,4 @@
+internal import RaftApplication
 internal import RaftKeyValueModel
 internal import RaftPlatform
 internal import RaftStorage
@@ -26,6 +27,9 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
     @Flag(help: "With --data: also read all snapshots completely and verify their checksums.")
     var verify = false
 
+    @Flag(help: "With FILE: print only the state of a Codable program, as JSON. That of hosts is an object of groups.")
+    var state = false
+
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")
     var output = OutputFormat.table
 
@@ -33,10 +37,11 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
         guard (file == nil) != (data == nil) else {
             throw ValidationError("name either a file or, with --data, a node's data directory")
         }
+        if state, file == nil { throw ValidationError("--state needs a file; `raft snapshot save` fetches one") }
     }
 
     func run() throws {
-        if let file { try show(file) } else if let data { try list(data) }
+        if let file { try state ? showState(file) : show(file) } else if let data { try list(data) }
     }
 
     // MARK: One file
@@ -95,6 +100,41 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
             ]
             try Console.out(JSON.object(Self.fields(file, manifest) + counts).text + "\n")
         }
+    }
+
+    private func showState(_ file: String) throws {
+        let backup = try BackupFile(file)
+        let hosts = try backup.ofHosts()
+        let state: JSON
+        do throws(RaftError) {
+            if let hosts {
+                state = .object(
+                    try hosts.groups.map { name, snapshot throws(RaftError) in
+                        JSON.Field(name, try Self.state(in: snapshot, of: "group \(MemberText.escaped(name))"))
+                    })
+            } else {
+                state = try Self.state(in: SavedSnapshot(backup.path).reader, of: backup.name)
+            }
+        } catch {
+            throw backup.failure(error)
+        }
+        try Console.out(state.text + "\n")
+    }
+
+    private static func state(in snapshot: any SnapshotReader, of name: String) throws(RaftError) -> JSON {
+        func refusal(_ text: String) -> RaftError { RaftError(.invalidConfiguration, "\(name) \(text)") }
+        guard snapshot.manifest.unfitnessAsBackup == nil, snapshot.manifest.byteCount > 0 else {
+            throw refusal("holds no state; take the backup of a member that is no witness")
+        }
+        guard try !Server.isKeyValue(snapshot) else {
+            throw refusal("is a backup of the key-value server; `raft kv export --backup FILE` prints its keys")
+        }
+        do { if let json = try ProgramState.json(of: snapshot) { return .verbatim(json) } } catch {
+            throw RaftError(error, or: .storage)
+        }
+        throw refusal(
+            "holds a state that is not Codable, or has more than 200 levels; restore it, and read the directory with the program's `replayRaftDirectory`"
+        )
     }
 
     private func show(_ backup: HostBackup, of file: String, named name: String, _ revoked: JSON.Field) throws {

@@ -7,7 +7,8 @@ extension ServerData {
         for (path, _) in snapshots {
             if let answer = try? isKeyValue(SavedSnapshot(path).reader) { return answer }
         }
-        guard (try? POSIXFileSystem().kind(of: directory + "/state")) == nil, let log = try? OfflineLog(directory)
+        guard (try? POSIXFileSystem().kind(of: directory + "/state")) == nil,
+            let log = try? OfflineLog(unlocked: directory)
         else {
             return true
         }

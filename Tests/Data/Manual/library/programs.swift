@@ -4,3 +4,7 @@ import RaftNodes
 // block: extension Votes
 
 // block: func serve
+
+func configureMetrics(options: inout NodeOptions<Votes>) {
+    // block: options.gauges
+}

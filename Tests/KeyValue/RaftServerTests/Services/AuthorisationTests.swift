@@ -32,6 +32,7 @@ struct AuthorisationTests {
         "raft.client.v1.KeyValue/WatchWithOptions": [.client, .clientRead],
         "raft.client.v1.KeyValue/AwaitCopies": [.client], "raft.client.v1.KeyValue/ReportWrites": [.client],
         "raft.client.v1.KeyValue/KeepSession": [.client], "raft.client.v1.KeyValue/CloseSession": [.client],
+        "raft.client.v1.Cluster/ListMembers": [.client, .clientRead],
         "raft.client.v1.KeyValue/ReadTrace": [.client, .clientRead],
         "raft.admin.v1.Node/Status": [.admin], "raft.admin.v1.Node/ChangeMembership": [.admin],
         "raft.admin.v1.Node/TriggerSnapshot": [.admin], "raft.admin.v1.Node/PushSnapshot": [.admin],

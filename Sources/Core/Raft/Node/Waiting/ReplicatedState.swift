@@ -16,6 +16,12 @@ extension Observed: Equatable where Value: Equatable {}
 extension RaftNode {
     /// Waits for states of the state machine, on any member.
     public var state: ReplicatedState<Machine> {
+        var state = sharedState
+        state.shutdown = serviceShutdown
+        return state
+    }
+
+    private var sharedState: ReplicatedState<Machine> {
         if let engine { return engine.state }
         let waiters = stateWaiters.withLock { kept in
             if let kept { return kept }
@@ -37,6 +43,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     package typealias Condition = @Sendable (borrowing Machine, LogIndex) -> Bool
 
     package let add: @Sendable (StateWait, _ condition: @escaping Condition) -> Void
+    fileprivate var shutdown: Locked<ServiceShutdown?>?
 
     package init(add: @escaping @Sendable (StateWait, _ condition: @escaping Condition) -> Void) { self.add = add }
 
@@ -52,7 +59,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
     ///   - condition: returns true for a state that ends the wait.
     /// - Returns: the last entry that was applied to that state.
     /// - Throws: `RaftError.Code.deadlineExceeded`, `RaftError.Code.stopped`, `RaftError.Code.cancelled`;
-    ///   `RaftError.Code.notLeader` once the node is removed from the cluster.
+    ///   `RaftError.Code.notLeader` once the node is removed from the cluster. It throws `stopped` also a second after the
+    ///   task's service group begins to shut down.
     @discardableResult
     public func until(
         _ consistency: ReadConsistency = .linearizable, within timeout: Duration? = nil,
@@ -69,20 +77,32 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
         try await wait(consistency, within: timeout) { machine, _ in find(machine) }
     }
 
-    /// Like ``wait(_:within:_:)``. An error of `find` ends the wait.
+    /// Like ``wait(_:within:isOfStream:_:)``. An error of `find` ends the wait.
     private func observe<Value: Sendable>(
-        _ consistency: ReadConsistency, within timeout: Duration? = nil,
+        _ consistency: ReadConsistency, within timeout: Duration? = nil, isOfStream: Bool = false,
         _ find: @escaping @Sendable (borrowing Machine, LogIndex) throws -> Value?
     ) async throws -> Observed<Value> {
-        let found = try await wait(consistency, within: timeout) { machine, index -> Result<Value, any Error>? in
+        let found = try await wait(consistency, within: timeout, isOfStream: isOfStream) {
+            machine, index -> Result<Value, any Error>? in
             do { return try find(machine, index).map { .success($0) } } catch { return .failure(error) }
         }
         return Observed(try found.value.get(), at: found.index)
     }
 
     private func wait<Value: Sendable>(
-        _ consistency: ReadConsistency, within timeout: Duration?,
+        _ consistency: ReadConsistency, within timeout: Duration?, isOfStream: Bool = false,
         _ find: @escaping @Sendable (borrowing Machine, LogIndex) -> Value?
+    ) async throws(RaftError) -> Observed<Value> {
+        // With a grace, the stream of a busy state would never end.
+        try await (shutdown?.withLock { $0 }).limiting(isGraceful: !isOfStream) { onShutdown throws(RaftError) in
+            try await wait(consistency, within: timeout, find, onShutdown: onShutdown)
+        }
+    }
+
+    private func wait<Value: Sendable>(
+        _ consistency: ReadConsistency, within timeout: Duration?,
+        _ find: @escaping @Sendable (borrowing Machine, LogIndex) -> Value?,
+        onShutdown: (@escaping @Sendable (RaftError) -> Void) -> Void
     ) async throws(RaftError) -> Observed<Value> {
         let waiting = Locked<StateWait?>(nil)
         let cancel = { @Sendable in
@@ -93,6 +113,7 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
                 let wait = StateWait(consistency, timeout: timeout) { task.resume(returning: .failure($0)) }
                 waiting.withLock { $0 = wait }
                 if Task.isCancelled { cancel() }
+                onShutdown { wait.fail($0) }
                 add(wait) { machine, index in
                     guard let value = find(machine, index) else { return false }
                     if wait.settle() { task.resume(returning: .success(Observed(value, at: index))) }
@@ -107,8 +128,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
 
     /// A part of the state, and then each value of it that differs from the one before. A slow reader gets only the newest.
     ///
-    /// The stream ends when its task is cancelled, and throws `RaftError.Code.stopped` when the node stops, or
-    /// `RaftError.Code.notLeader` when it is removed.
+    /// The stream ends when its task is cancelled or its service group shuts down. It throws `RaftError.Code.stopped` when the
+    /// node stops, or `RaftError.Code.notLeader` when it is removed.
     public func changes<Value: Equatable & Sendable>(
         _ consistency: ReadConsistency = .linearizable, of part: @escaping @Sendable (borrowing Machine) -> Value
     ) -> AsyncThrowingStream<Observed<Value>, any Error> {
@@ -122,7 +143,8 @@ public struct ReplicatedState<Machine>: Sendable where Machine: SendableMetatype
         return AsyncThrowingStream {
             let known = last.withLock { $0 }
             do {
-                let next = try await observe(known == nil ? consistency : .local) { machine, index -> Value? in
+                let next = try await observe(known == nil ? consistency : .local, isOfStream: true) {
+                    machine, index -> Value? in
                     if known?.index == index { return nil }
                     let value = try part(machine)
                     if let known, isUnchanged(value, known.value) { return nil }

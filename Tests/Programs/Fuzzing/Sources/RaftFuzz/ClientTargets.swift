@@ -180,6 +180,7 @@ enum ClientTargets {
             BatchResponse.self, BatchResponse(results: [.success([1]), .failure(RPCStatus(refusing: "no"))], rest: 7)),
         Kind(ReadRestRequest.self, ReadRestRequest(rest: 7)),
         Kind(WriteBatchRequest.self, WriteBatchRequest(ClientMethods.put, requests: [[10, 1, 2], []])),
+        Kind(ListMembersResponse.self, ListMembersResponse(others: ["a:1", "b:2"], index: 7)),
     ]
 
     /// Watch messages, outputs of session commands, and the records of a snapshot. The records arrive in chunks and
@@ -310,6 +311,7 @@ extension QueryRequest: ClientMessage {}
 extension KeyQueryResult: ClientMessage {}
 extension ReportWritesRequest: ClientMessage {}
 extension ReportWritesResponse: ClientMessage {}
+extension ListMembersResponse: ClientMessage {}
 extension LeaseStatusRequest: ClientMessage {}
 extension LeaseStatusResponse: ClientMessage {}
 extension ProposeRequest: ClientMessage {}
