@@ -91,12 +91,12 @@ struct BorrowedRepliesTests {
                 start = end
             }
         }
-        #expect((mostBytes <= SessionTable.leastSharedBytes) == limitsSum)
+        #expect((mostBytes <= 40 << 20) == limitsSum)
     }
 
     @Test("A session that borrows nothing loses nothing, and a state machine with files learns of each dropped reply")
     func ownRoom() throws {
-        let register = Step(kind: .session, payload: SessionOperation.register(sessionLimits(bytes: 40 << 20)).encoded)
+        let register = Step(kind: .session, payload: SessionOperation.register(sessionLimits(bytes: 64 << 20)).encoded)
         let sizes = [64 << 10] + Array(repeating: 20 << 20, count: 4)
         let commands = sizes.enumerated().map { position, size in
             Step(kind: .sessionCommand, payload: SessionRunTests.command(UInt64(position + 1), 1), replyBytes: size)

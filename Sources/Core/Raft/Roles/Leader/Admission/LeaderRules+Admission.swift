@@ -80,8 +80,9 @@ extension LeaderRules {
     /// The state machine is not to blame while most of the backlog waits to be stored.
     func causeOfWaiting(_ state: borrowing NodeState) -> Overload {
         let stored = min(state.commitIndex, state.durableIndex)
-        let unstoredCount = state.log.last.index.distance(above: stored)
-        return unstoredCount > stored.distance(above: state.lastApplied) ? .replication : .apply
+        let isMostUnstored = state.log.last.index.distance(above: stored) > stored.distance(above: state.lastApplied)
+        let hasRoom = admission.commits.hasRoom(beside: admittedBytes, within: backlogTime(nil))
+        return isMostUnstored || !hasRoom ? .replication : .apply
     }
 
     /// Called at the end of each step while proposals are held, before the admitted ones are appended.
