@@ -214,6 +214,7 @@ let examples = [
     runtimeExample("Actors/Bank", "RaftActors"),
     runtimeExample("StateMachines/Durable", "RaftNodes"),
     runtimeExample("StateMachines/Reminders", "RaftNodes"),
+    runtimeExample("StateMachines/Scheduler", "RaftNodes"),
     runtimeExample("StateMachines/Upgrade", "RaftNodes"),
     example("StateMachines/InMemory", ["Raft"]),
     example("StateMachines/OwnTransport", ["RaftTransport"]),
@@ -298,7 +299,9 @@ package.targets += [
     tests(
         "ExamplesTests",
         ["RaftSimulation"]
-            + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "SQLite"].map { "\($0)Example" }),
+            + ["Bank", "Counter", "Durable", "InMemory", "JobQueue", "Ledger", "Scheduler", "SQLite"].map {
+                "\($0)Example"
+            }),
 ].located(in: "Tests/EndToEnd")
 
 // MARK: What only CI builds
