@@ -86,7 +86,7 @@ struct TestClusterCallTests {
         cluster.simulation.network.gate = { traffic, _ in
             traffic.from != leader || traffic.kind != .forwardReplies || !isApplied.withLock { $0 }
         }
-        follower.write(Note(text: "a"), nil, .seconds(30), true) { result in answer.withLock { $0 = result } }
+        follower.write(Note(text: "a"), nil, nil, .seconds(30), true) { result in answer.withLock { $0 = result } }
         try cluster.run(within: .seconds(10)) { isApplied.withLock { $0 } }
         try cluster.crash(leader)
         #expect(answer.withLock { $0 == nil })

@@ -28,10 +28,12 @@ private struct Purse: ReplicatedApplication, Codable {
         var smudge: Smudge?
         func answer(from purse: Purse) -> Duration { time * 2 }
     }
+    typealias EmittedEvent = String
     var balances: [String: Int] = [:]
 
     mutating func apply(_ pay: Pay, in context: inout Context) -> String {
         balances[pay.account, default: 0] += pay.amounts?.reduce(0, +) ?? 1
+        context.emit(pay.account)
         return "\(balances[pay.account, default: 0]) \(context.caller ?? "nobody")"
     }
 }
@@ -91,6 +93,7 @@ struct NodeHTTPTests {
         rules.allowCommands { $0.account == $1.name }
         rules.allow(Purse.Balance.self) { $0.account == $1.name || $0.account == "closed" }
         rules.allow(Purse.Twice.self)
+        rules.allowEvents { $0 == $1.name }
         return rules
     }
 
@@ -168,6 +171,44 @@ struct NodeHTTPTests {
         }
     }
 
+    @Test("A command with a key is applied once at any member, and the key belongs to its caller")
+    func keys() async throws {
+        let bob = try lab.issue("test/client/bob", at: ip)
+        let key = "Idempotency-Key: order 1"
+        try await cluster { _ in
+            for id in [1, 2, 3] as [NodeID] {
+                #expect(try await post("/commands", own, field: key, to: id).body == #""1 raft://test/client/ann""#)
+            }
+            let other = try await post("/commands", #"{"account":"ann","amounts":[5]}"#, field: key)
+            #expect(other.status == 422 && other.body.contains("keyReused"), "\(other.text)")
+            #expect(try await post("/commands", #"{"account":"bob"}"#, field: key, as: bob).status == 200)
+            #expect(try await post("/queries/Balance", own).body == "1")
+        }
+    }
+
+    @Test("A reader gets its own events, passes those of others, and resumes at another member")
+    func events() async throws {
+        let bob = try lab.issue("test/client/bob", at: ip)
+        @Sendable func values(_ name: String, in stream: Transcript) -> [String] {
+            stream.text.components(separatedBy: "\n").filter { $0.hasPrefix("\(name): ") }
+                .map { String($0.dropFirst(name.count + 2)) }
+        }
+        try await cluster { _ in
+            _ = try await post("/commands", own)
+            let stream = try await get("/events?after=start")
+            _ = try await post("/commands", #"{"account":"bob"}"#, as: bob)
+            try await eventually("it passes the hidden event", limit: patience) { stream.text.contains("id: 2-") }
+            _ = try await post("/commands", own)
+            try await eventually("it has both", limit: patience) { values("data", in: stream).count == 2 }
+            #expect(values("data", in: stream) == [#""ann""#, #""ann""#])
+
+            let request = "GET /events?after=start HTTP/1.1\r\nLast-Event-ID: \(values("id", in: stream)[0])\r\n\r\n"
+            let resumed = try await lab.send(request, as: ann, to: address(2), within: patience)
+            try await eventually("it has the rest", limit: patience) { resumed.text.contains("id: 3-") }
+            #expect(values("data", in: resumed).count == 1)
+        }
+    }
+
     @Test("Commands are applied once, and a stream goes on, while the leadership moves and the leader stops")
     func elections() async throws {
         try await cluster { nodes in
@@ -216,7 +257,9 @@ struct NodeHTTPTests {
                 (post("/commands", own, as: reader), 403, "notAuthorized"),
                 (post("/commands", #"{"account":"ann","amounts":[1,"x"]}"#), 400, #""field":["amounts",1]"#),
                 (post("/commands", #"{"account":"ann","amount":1}"#), 400, "invalidJSON"),
-                (post("/commands", own, field: "Idempotency-Key: 1"), 400, "invalidKey"),
+                (get("/events?after=7"), 400, "invalidParameter"),
+                (get("/events?after=1-0000000000000001"), 410, "historyReplaced"),
+                (post("/events"), 405, "wrongMethod"),
                 (post("/commands", own, field: "X-Idempotency-Key: 1"), 400, "invalidKey"),
                 (post("/commands", own, field: "Accept: text/event-stream"), 400, "notAQuery"),
                 (post("/queries/Balance", #"{"account":"closed"}"#), 422, "this account is closed"),

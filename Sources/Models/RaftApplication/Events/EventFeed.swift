@@ -114,13 +114,18 @@ package final class EventFeed: Sendable {
     }
 
     /// Finds the next page for a task.
-    package func read(_ request: EventRequest, on loop: any Loop) async throws(RaftError) -> EncodedEventPage {
+    ///
+    /// - Parameter onShutdown: is told how to end the request.
+    package func read(
+        _ request: EventRequest, on loop: any Loop, onShutdown: (@escaping @Sendable (RaftError) -> Void) -> Void
+    ) async throws(RaftError) -> EncodedEventPage {
         let begun = Locked<Reader?>(nil)
         let result: Result<EncodedEventPage, RaftError> = await withTaskCancellationHandler {
             await withCheckedContinuation { task in
                 let reader = begin(request, on: loop) { task.resume(returning: $0) }
                 begun.withLock { $0 = reader }
                 if Task.isCancelled { reader.cancel() }
+                onShutdown { reader.end(.failure($0)) }
             }
         } onCancel: {
             begun.withLock { $0 }?.cancel()

@@ -3,7 +3,8 @@ public import Raft
 extension RaftNode where Machine: ReplicatedApplication {
     /// Follows the events of the application, on any member: in order, without a gap or a repetition.
     ///
-    /// The first page comes without waiting for an event. The stream ends when its task is cancelled. It throws
+    /// The first page comes without waiting for an event. The stream ends when its task is cancelled or its service group
+    /// shuts down. It throws
     /// `RaftError.Code.compacted` if the next events are no longer kept, `RaftError.Code.historyReplaced` if the position is of
     /// another history, `RaftError.Code.stopped` when the node stops, and `RaftError.Code.notLeader` when it is removed.
     ///
@@ -15,7 +16,11 @@ extension RaftNode where Machine: ReplicatedApplication {
             var request = EventRequest(after: position, waits: !isFirst, isLinearizable: isFirst, timeout: nil)
             request.waitsForLeader = true
             do throws(RaftError) {
-                return try await eventFeed().read(request, on: loop).decoded(as: Machine.EmittedEvent.self)
+                let shutdown = serviceShutdown.withLock { $0 }
+                let page = try await shutdown.limiting(isGraceful: false) { onShutdown throws(RaftError) in
+                    try await eventFeed().read(request, on: loop, onShutdown: onShutdown)
+                }
+                return try page.decoded(as: Machine.EmittedEvent.self)
             } catch {
                 guard error.code == .cancelled else { throw error }
                 return nil

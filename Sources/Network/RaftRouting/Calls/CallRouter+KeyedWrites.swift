@@ -9,9 +9,13 @@ extension CallRouter {
         async throws(RaftClientError) -> (output: [UInt8], id: LogID)
     {
         do throws(RaftError) { try KeyHash.check(key) } catch { throw RaftClientError(.refused, error.message) }
+        let turn = try await turn(for: command, timeout: timeout)
+        defer { gate.leave(turn) }
         let response: ProposeResponse
         do throws(RaftClientError) {
-            response = try await write(ClientMethods.proposeWithKey, timeout, trace: trace) {
+            response = try await write(
+                ClientMethods.proposeWithKey, turn.timeLeft(now: clock.now), trace: trace, turn: turn
+            ) {
                 ProposeRequest(
                     command: command, session: $0, forwards: options.forwardsWrites, wantsID: true, key: Array(key.utf8)
                 ).encoded()
@@ -27,6 +31,7 @@ extension CallRouter {
                 .refused, "a write with a key needs members of 0.9.0 or later; upgrade all of them: \(error.message)",
                 reason: .node(.unsupportedByMembers))
         }
+        turn.isAnswered = true
         guard let id = response.id else {
             throw RaftClientError(
                 .outcomeUnknown, "the command was applied, but the leader has not named its entry",

@@ -31,38 +31,39 @@ extension CallRouter {
         return (response.output, id)
     }
 
-    /// Sends a command when its turn has come.
     private func result(of command: [UInt8], in lane: Lane, timeout: Duration?, trace: TraceContext?)
         async throws(RaftClientError) -> [UInt8]
     {
-        let begun = clock.now
-        let timeout = timeout?.bounded ?? options.timeout
-        let turn = WriteGate.Turn(size: command.count, timeout: timeout, deadline: begun + timeout)
-        var isAnswered = false
-        defer { gate.leave(turn, isAnswered: isAnswered) }
-        let batchCount: Int
-        do { batchCount = try await gate.enter(turn) } catch {
-            guard error.code == .unavailable else { throw error }
-            throw RaftClientError(
-                .unavailable, "no node served the call within \(timeout): \(error.message)", reason: error.reason)
-        }
+        let turn = try await turn(for: command, timeout: timeout)
+        defer { gate.leave(turn) }
         let result: [UInt8]
         if sessions != nil, !options.forwardsWrites, trace == nil {
-            let call = Lane.Call(command, begun: begun, maximumBatchCount: batchCount)
-            result = try await self.result(of: call, in: lane, turn: turn, timeout)
+            let call = Lane.Call(
+                command, begun: turn.deadline - turn.timeout, maximumBatchCount: turn.maximumBatchCount)
+            result = try await self.result(of: call, in: lane, turn: turn, turn.timeout)
         } else {
             let wantsID = lane === lanes.commandsWithIDs
-            result = try await write(
-                ClientMethods.propose, max(turn.deadline - clock.now, .zero), trace: trace, turn: turn
-            ) {
+            result = try await write(ClientMethods.propose, turn.timeLeft(now: clock.now), trace: trace, turn: turn) {
                 ProposeRequest(command: command, session: $0, forwards: options.forwardsWrites, wantsID: wantsID)
                     .encoded()
             } decode: { bytes throws(RPCStatus) in
                 try lane.kind.result(in: bytes)
             }
         }
-        isAnswered = true
+        turn.isAnswered = true
         return result
+    }
+
+    /// Waits until a command may be sent. The caller must leave the gate afterwards.
+    func turn(for command: [UInt8], timeout: Duration?) async throws(RaftClientError) -> WriteGate.Turn {
+        let timeout = timeout?.bounded ?? options.timeout
+        let turn = WriteGate.Turn(size: command.count, timeout: timeout, deadline: clock.now + timeout)
+        do { try await gate.enter(turn) } catch {
+            guard error.code == .unavailable else { throw error }
+            throw RaftClientError(
+                .unavailable, "no node served the call within \(timeout): \(error.message)", reason: error.reason)
+        }
+        return turn
     }
 
     /// Returns the answer to a query without a known one.

@@ -2,11 +2,14 @@ internal import Raft
 
 /// Lets the tasks of a client wait for the ``WriteTurns`` of their commands.
 package final class WriteGate: Sendable {
-    /// One command, from its call until its result. Its task uses it, and calls ``WriteGate/leave(_:isAnswered:)`` in the end.
+    /// One command, from its call until its result. Its task uses it, and calls ``WriteGate/leave(_:)`` in the end.
     package final class Turn {
         let size: Int
         let timeout: Duration
         let deadline: Duration
+        var isAnswered = false
+        /// The most commands that its batch may have.
+        fileprivate(set) var maximumBatchCount = Int.max
         fileprivate var isSent = false
 
         init(size: Int, timeout: Duration, deadline: Duration) {
@@ -14,6 +17,8 @@ package final class WriteGate: Sendable {
             self.timeout = timeout
             self.deadline = deadline
         }
+
+        func timeLeft(now: Duration) -> Duration { max(deadline - now, .zero) }
     }
 
     private final class Waiter: WaitingWrite, @unchecked Sendable {
@@ -42,23 +47,24 @@ package final class WriteGate: Sendable {
         self.executor = executor
     }
 
-    /// Returns when the command may be sent, with the most commands that its batch may have.
-    @discardableResult
-    nonisolated(nonsending) func enter(_ turn: Turn, wasRefused: Bool = false) async throws(RaftClientError) -> Int {
+    /// Returns when the command may be sent.
+    nonisolated(nonsending) func enter(_ turn: Turn, wasRefused: Bool = false) async throws(RaftClientError) {
         let count = turns.withLock { $0.begin(size: turn.size) ? $0.maximumBatchCount : nil }
         if let count {
             turn.isSent = true
-            return count
+            turn.maximumBatchCount = count
+            return
         }
         let waiter = Waiter(turn, on: executor)
         change { $0.add(waiter, wasRefused: wasRefused) }
-        _ = await waiter.signal.value(within: max(turn.deadline - clock.now, .zero), on: clock)
-        let (isOverloaded, batchCount) = turns.withLock { turns in
+        _ = await waiter.signal.value(within: turn.timeLeft(now: clock.now), on: clock)
+        let isOverloaded = turns.withLock { turns in
             waiter.isSettled = true
             turn.isSent = waiter.isAdmitted
-            return (turns.isOverloaded, turns.maximumBatchCount)
+            turn.maximumBatchCount = turns.maximumBatchCount
+            return turns.isOverloaded
         }
-        if turn.isSent { return batchCount }
+        if turn.isSent { return }
         if Task.isCancelled { throw RaftClientError(.cancelled, "the calling task was cancelled") }
         guard isOverloaded else {
             throw RaftClientError(.unavailable, "the command waited for the answers to earlier ones of this client")
@@ -75,9 +81,9 @@ package final class WriteGate: Sendable {
         change { $0.noteRefusal(size: turn.size, now: now) }
     }
 
-    func leave(_ turn: Turn, isAnswered: Bool) {
+    func leave(_ turn: Turn) {
         guard exchange(&turn.isSent, with: false) else { return }
-        change { $0.end(size: turn.size, isAnswered: isAnswered, now: $0.isOverloaded ? clock.now : .zero) }
+        change { $0.end(size: turn.size, isAnswered: turn.isAnswered, now: $0.isOverloaded ? clock.now : .zero) }
     }
 
     /// Changes the turns, and wakes the tasks whose commands may go now.

@@ -7,6 +7,8 @@ private struct HostBackend<Engine: ServingEngine>: JSONBackend {
     let files: any Loop
     let makeClientLoop: @Sendable () -> any Loop
 
+    var eventFeed: EventFeed? { nil }
+
     func makeLoop(forLargeBodies: Bool) -> any Loop { makeClientLoop() }
 
     func traps(of group: String?) -> ReplicaTraps? {

@@ -15,9 +15,7 @@ extension ClusterClient where Machine: ReplicatedApplication {
     > {
         let wasEmpty = Locked(true)
         return .following(after: position) { [self] position, isFirst in
-            let request = AskRequest(
-                name: EventRequest.queryName, query: Array((position?.description ?? "").utf8),
-                consistency: wasEmpty.withLock { $0 } ? .linearizable : .local, known: isFirst ? [] : [1])
+            let request = AskRequest(eventsAfter: position, waits: !isFirst, isLinearizable: wasEmpty.withLock { $0 })
             guard let answer = try await answer(toPoll: request) else { return nil }
             do throws(RaftError) {
                 let page = try EncodedEventPage(decoding: answer).decoded(as: Machine.EmittedEvent.self)
@@ -39,5 +37,14 @@ extension ClusterClient where Machine: ReplicatedApplication {
             }
         }
         return nil
+    }
+}
+
+extension AskRequest {
+    /// The query that ``MachineCall/serveEvents(_:)`` answers.
+    init(eventsAfter position: EventPosition?, waits: Bool, isLinearizable: Bool) {
+        self.init(
+            name: EventRequest.queryName, query: Array((position?.description ?? "").utf8),
+            consistency: isLinearizable ? .linearizable : .local, known: waits ? [1] : [])
     }
 }

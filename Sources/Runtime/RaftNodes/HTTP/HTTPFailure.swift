@@ -6,7 +6,7 @@ package struct HTTPFailure: Error {
     /// Clients rely on these names and on their statuses: see docs/library/http.md.
     package enum Reason: String {
         case malformed, invalidJSON, invalidID, invalidKey, invalidParameter, notAQuery
-        case notAuthorized, unknownPath, unknownKind, unknownCall, wrongMethod
+        case notAuthorized, unknownPath, unknownKind, unknownCall, wrongMethod, compacted, historyReplaced
         case tooSlow, tooLarge, unsupportedMediaType, keyReused, refused, overloaded, headerTooLarge
         case lostResult, unavailable, held, noMemory, needsUpgrade, outcomeUnknown
 
@@ -17,6 +17,7 @@ package struct HTTPFailure: Error {
             case .unknownPath, .unknownKind, .unknownCall: 404
             case .wrongMethod: 405
             case .tooSlow: 408
+            case .compacted, .historyReplaced: 410
             case .tooLarge: 413
             case .unsupportedMediaType: 415
             case .keyReused, .refused: 422
@@ -107,7 +108,10 @@ package struct HTTPFailure: Error {
         // Clients repeat a call after `outcomeUnknown`, but the reply would be too large again.
         if error.reason == .node(.replyDropped) { return .lostResult }
         if error.code == .outcomeUnknown { return .outcomeUnknown }
+        if error.code == .compacted { return .compacted }
+        if error.code == .historyReplaced { return .historyReplaced }
         switch error.reason {
+        case .node(.keyReused): return .keyReused
         // Without this reason, `notAuthorized` is about the certificate of a member.
         case .node(.notAuthorized): return .notAuthorized
         case .node(.tooLarge): return .tooLarge

@@ -3,6 +3,9 @@ internal import RaftTransport
 
 /// How a ``JSONServer`` reaches the replicas, and where it runs the program's code.
 package protocol JSONBackend: Sendable {
+    /// Nil on a host, and for a program without events.
+    var eventFeed: EventFeed? { get }
+
     func makeLoop(forLargeBodies: Bool) -> any Loop
     /// - Parameter group: nil on a single node.
     func traps(of group: String?) -> ReplicaTraps?

@@ -25,6 +25,15 @@ extension JSONCall {
         }
     }
 
+    /// The node's ``EventFeed`` translates the pages, once for all readers.
+    static var events: JSONCall {
+        let name = EventRequest.queryName
+        return JSONCall(
+            name, isQuery: true, countedMethod: ClientMethods.ask,
+            subject: { _, _ in TrapSubject(query: [], named: name) },
+            encode: { _, _, _ in [] }, decodeResult: { _ in "" })
+    }
+
     static func query<Asked: Query>(_: Asked.Type) -> JSONCall {
         let name = Asked.queryName
         return JSONCall(

@@ -14,6 +14,36 @@ package struct JSONRequest: Sendable {
     /// The caller's span; nil if it has sent none that is valid.
     let trace: TraceContext?
     private(set) var timeout = Duration.seconds(10)
+    /// Where a stream of events begins; nil for after the latest one.
+    private(set) var position: EventPosition?
+
+    /// A request for events. The header counts if there is a parameter too, because an `EventSource` resumes with both.
+    init(following call: JSONCall, _ head: HTTPHead, _ target: RequestTarget) throws(HTTPFailure) {
+        guard head.method == "GET" else { throw HTTPFailure(allowing: "GET") }
+        self.call = call
+        id = ""
+        key = nil
+        isStream = true
+        trace = nil
+        var texts: [String] = []
+        for parameter in target.parameters {
+            if parameter.hasPrefix("after=") {
+                texts.append(String(parameter.dropFirst("after=".count)))
+            } else if parameter.hasPrefix("timeout=") {
+                timeout = try Self.timeout(in: parameter)
+            } else {
+                throw HTTPFailure(.invalidParameter, "the only parameters of /events are after and timeout")
+            }
+        }
+        guard let text = head.values(of: "last-event-id").last ?? texts.last else { return }
+        position = text == "start" ? .start : EventPosition(text)
+        guard position != nil else {
+            throw HTTPFailure(
+                .invalidParameter, "\"\(text.cut(toBytes: 100))\" is no position; give an event's id, or start")
+        }
+    }
+
+    var followsEvents: Bool { call.name == EventRequest.queryName }
 
     /// - Parameter find: returns the call that the path names, given whether the request looks like a query.
     package init(

@@ -113,7 +113,15 @@ package final class JSONServer: JSONService.Server {
                 tasks.addTask {
                     // The type of the machine does not matter for encoded queries.
                     let client = ClusterClient<WitnessMachine>(connect: connect)
-                    do { try await self.sendChanges(to: call, from: client) } catch { self.fail(call, error) }
+                    do {
+                        if call.request.followsEvents {
+                            try await self.sendEvents(to: call, from: client.router)
+                        } else {
+                            try await self.sendChanges(to: call, from: client)
+                        }
+                    } catch {
+                        self.fail(call, error)
+                    }
                     await client.close()
                 }
                 await stream.untilEnded()
@@ -135,6 +143,9 @@ package final class JSONServer: JSONService.Server {
         let result: [UInt8]
         if request.call.isQuery {
             result = try await router.answer(to: AskRequest(request, bytes), timeout: request.timeout, trace: trace)
+        } else if let key = request.key, group == nil {
+            // A message to an actor has its key inside.
+            result = try await router.write(command: bytes, key: key, timeout: request.timeout, trace: trace).output
         } else {
             result = try await router.write(command: bytes, timeout: request.timeout, trace: trace)
         }
@@ -158,6 +169,22 @@ package final class JSONServer: JSONService.Server {
                 _ = try await client.router.ask(query, timeout: call.request.timeout)
                 await call.send(event: ":\n\n")
             }
+        }
+    }
+
+    /// Ends only with an error. It asks for a page when the socket has taken the last one, so a stalled reader costs one page.
+    private func sendEvents(to call: HTTPCall, from router: CallRouter) async throws {
+        var request = AskRequest(eventsAfter: call.request.position, waits: false, isLinearizable: true)
+        while true {
+            let answer = try await router.ask(request, timeout: call.request.timeout + ClientMethods.longestPoll).answer
+            guard let page = try backend.eventFeed?.json(of: EncodedEventPage(decoding: answer)) else {
+                throw HTTPFailure(.unknownPath, "this program has no events")
+            }
+            var text = zip(page.positions, page.events).map { "id: \($0)\ndata: \($1)\n\n" }.joined()
+            // This passes hidden events, and shows that the stream is alive.
+            if page.positions.last != page.position { text += "id: \(page.position)\n\n" }
+            await call.send(event: text)
+            request = AskRequest(eventsAfter: page.position, waits: true, isLinearizable: page.events.isEmpty)
         }
     }
 

@@ -11,6 +11,8 @@ private struct NodeBackend<Engine: ServingEngine>: JSONBackend {
     let smallBodies: @Sendable () -> any Loop
     let largeBodies: @Sendable () -> any Loop
 
+    var eventFeed: EventFeed? { node.eventFeed }
+
     func makeLoop(forLargeBodies: Bool) -> any Loop { forLargeBodies ? largeBodies() : smallBodies() }
     func traps(of group: String?) -> ReplicaTraps? { node.traps }
 

@@ -8,6 +8,7 @@ final class NodeCallTable<Machine: StateMachine>: JSONCallTable {
     /// Nil if the command or its output has no JSON.
     private let command: JSONCall?
     private let queries: [String: JSONCall]
+    private let events = JSONCall.events
 
     init(_ rules: ClientRules<Machine>) {
         command = JSONCall.command(of: Machine.self, isAllowed: rules.acceptsCommands)
@@ -24,14 +25,9 @@ final class NodeCallTable<Machine: StateMachine>: JSONCallTable {
         guard !(Machine.self is WitnessMachine.Type) else {
             throw HTTPFailure(.unavailable, "this node is a witness and holds no data; call another one")
         }
+        if target.segments == ["events"] { return try JSONRequest(following: events, head, target) }
         let call = try call(at: target.segments)
-        let request = try JSONRequest(head, target) { _ in call }
-        // A caller would repeat its command in the belief that this is safe.
-        guard request.key == nil else {
-            throw HTTPFailure(
-                .invalidKey, "a node takes no Idempotency-Key; leave it out, and put an id into the command")
-        }
-        return request
+        return try JSONRequest(head, target) { _ in call }
     }
 
     private func call(at path: [String]) throws(HTTPFailure) -> JSONCall {
@@ -48,7 +44,8 @@ final class NodeCallTable<Machine: StateMachine>: JSONCallTable {
                 .unknownCall,
                 "this node answers no query \"\(path[1].cut(toBytes: 100))\"; see GET /, or add it with `options.clients.allow`"
             )
-        default: throw HTTPFailure(.unknownPath, "use GET /, GET /readyz, POST /commands or POST /queries/NAME")
+        default:
+            throw HTTPFailure(.unknownPath, "use GET /, GET /readyz, GET /events, POST /commands or POST /queries/NAME")
         }
     }
 }

@@ -30,7 +30,7 @@ extension ServiceShutdown? {
     /// - Parameters:
     ///   - isGraceful: if true, the wait gets a moment to succeed, and then fails with `stopped`. Otherwise it is cancelled at once.
     ///   - body: says how to end the wait, as soon as it has begun.
-    func limiting<Value>(
+    package func limiting<Value>(
         isGraceful: Bool,
         _ body: (_ onShutdown: (@escaping @Sendable (RaftError) -> Void) -> Void) async throws(RaftError) -> Value
     ) async throws(RaftError) -> Value {
