@@ -190,7 +190,7 @@ struct NodeHTTPTests {
     func events() async throws {
         let bob = try lab.issue("test/client/bob", at: ip)
         @Sendable func values(_ name: String, in stream: Transcript) -> [String] {
-            stream.text.components(separatedBy: "\n").filter { $0.hasPrefix("\(name): ") }
+            stream.text.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("\(name): ") }
                 .map { String($0.dropFirst(name.count + 2)) }
         }
         try await cluster { _ in
