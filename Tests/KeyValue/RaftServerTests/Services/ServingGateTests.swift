@@ -16,7 +16,7 @@ struct ServingGateTests {
     /// Every other method of the node's tables must be refused, so a new one is either behind the gate or listed here.
     static let served: Set = [
         "Status", "ChangeMembership", "TransferLeadership", "ReloadCertificates", "AddRevocations", "ReadRevocations",
-        "PushSnapshot", "Held", "AcceptState", "ResumeWrites",
+        "PushSnapshot", "Held", "AcceptState", "ResumeWrites", "ListMembers",
     ]
     /// One would open an outvoted member, and a closed leader refuses the other.
     static let settling = ["AcceptState", "ResumeWrites"]
