@@ -55,7 +55,7 @@ package enum ClientMethods {
     package static let propose = Method(
         id: 23, name: "raft.client.v1.Machine/Propose", purpose: .client, roles: [.client])
     package static let proposeWithKey = Method(
-        id: 60, name: "raft.client.v1.Machine/ProposeWithKey", purpose: .client, roles: [.client])
+        id: 63, name: "raft.client.v1.Machine/ProposeWithKey", purpose: .client, roles: [.client])
     package static let ask = Method(
         id: 24, name: "raft.client.v1.Machine/Ask", purpose: .client, roles: [.client, .clientRead])
     package static let awaitChange = Method(
