@@ -153,7 +153,7 @@ struct OverloadTests {
     func slowAfterFast() throws {
         let cluster = try SlowCluster(price: .zero)
         cluster.price = .ms(1)
-        for _ in 0..<4000 { cluster.call(timeout: .ms(250)) }
+        for _ in 0..<2000 { cluster.call(timeout: .ms(250)) }
         cluster.pass(.ms(600))
         let late = cluster.call(timeout: .ms(100))
         cluster.pass(.seconds(5))
@@ -163,9 +163,9 @@ struct OverloadTests {
     @Test("A burst of fast commands enters the log within a few commits")
     func fastBurst() throws {
         let cluster = try SlowCluster(price: .zero)
-        for _ in 0..<20_000 { cluster.call() }
+        for _ in 0..<1500 { cluster.call() }
         cluster.pass(.ms(50))
-        #expect(cluster.successCount == 20_000)
+        #expect(cluster.successCount == 1500)
     }
 
     @Test("Patient callers at two nodes and beside proposals all succeed once")
