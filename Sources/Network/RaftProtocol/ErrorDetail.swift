@@ -64,11 +64,10 @@ package struct ErrorDetail: Hashable, Sendable {
     }
 }
 
-extension RPCStatus {
-    /// Converts a node's error to a status for the client.
-    package init(_ error: RaftError) {
-        let code: Code =
-            switch error.code {
+extension RPCStatus.Code {
+    package init(_ code: RaftError.Code) {
+        self =
+            switch code {
             case .notLeader, .tooStale: .failedPrecondition
             case .overloaded, .outOfSpace: .resourceExhausted
             case .deadlineExceeded: .deadlineExceeded
@@ -91,10 +90,16 @@ extension RPCStatus {
             case .corrupt: .dataLoss
             default: .internal
             }
+    }
+}
+
+extension RPCStatus {
+    /// Converts a node's error to a status for the client.
+    package init(_ error: RaftError) {
         let detail = ErrorDetail(
             code: error.code.description, outcome: error.outcome, leader: error.leader, isHeld: error.isHeld,
             isQuorumFull: error.isQuorumFull)
-        self.init(code, error.message, details: detail.encoded())
+        self.init(Code(error.code), error.message, details: detail.encoded())
     }
 
     /// Creates the status for a call that was refused. The call had no effect.

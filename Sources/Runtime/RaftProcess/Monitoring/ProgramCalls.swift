@@ -20,7 +20,7 @@ struct ProgramCalls: Sendable {
             CallCounter(clock: clock) { latency in
                 metrics.took(method, latency)
             } onFailure: { error, count in
-                metrics.ended(method, RPCStatus(error).code, count: count)
+                metrics.ended(method, RPCStatus.Code(error.code), count: count)
             }
         }
         writes = counter(of: Self.write)

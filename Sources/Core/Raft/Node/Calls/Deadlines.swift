@@ -15,6 +15,12 @@ final class Deadlines: Sendable {
         let timeout: Duration
         let outcome: RaftError.Outcome
 
+        var error: RaftError { RaftError(.deadlineExceeded, "\(text) within \(timeout)", outcome: outcome) }
+
+        func failsLike(_ other: Entry) -> Bool {
+            text.utf8Start == other.text.utf8Start && timeout == other.timeout && outcome == other.outcome
+        }
+
         static func < (a: Entry, b: Entry) -> Bool { (a.due, a.number) < (b.due, b.number) }
         static func == (a: Entry, b: Entry) -> Bool { a.number == b.number }
     }
@@ -169,9 +175,11 @@ final class Deadlines: Sendable {
             return state.arm(at: now)
         }
         if let next { arm(next, at: now) }
+        // In an overload many calls end alike, and the text of their error would take most of the loop's time.
+        var last: (entry: Entry, error: RaftError)?
         for entry in late where !entry.call.isSettled {
-            entry.call.fail(
-                RaftError(.deadlineExceeded, "\(entry.text) within \(entry.timeout)", outcome: entry.outcome))
+            if last?.entry.failsLike(entry) != true { last = (entry, entry.error) }
+            if let last { entry.call.fail(last.error) }
         }
     }
 }
