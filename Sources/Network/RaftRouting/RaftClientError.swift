@@ -47,6 +47,8 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
                 self = .held
             } else if let name = status.detail?.code, name != "refused" {
                 self.init(name)
+            } else if status.code == .unimplemented {
+                self = .unknownMethod
             } else {
                 return nil
             }
@@ -77,6 +79,8 @@ public struct RaftClientError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let held = Reason("held")
         /// The certificate of the client or of the node is revoked.
         public static let revoked = Reason("revoked")
+        /// The node does not have the method of the call.
+        static let unknownMethod = Reason("unknownMethod")
         /// The node has failed with this code, as in `.node(.quorumAtRisk)`.
         public static func node(_ code: RaftError.Code) -> Reason { Reason(code.description) }
     }

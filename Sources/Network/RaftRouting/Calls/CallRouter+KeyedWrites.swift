@@ -23,10 +23,7 @@ extension CallRouter {
                 try ProposeResponse(decoding: bytes)
             }
         } catch {
-            guard error.code == .refused, error.message.contains("has no method \(ClientMethods.proposeWithKey.id)")
-            else {
-                throw error.withKey(of: "command")
-            }
+            guard error.code == .refused, error.reason == .unknownMethod else { throw error.withKey(of: "command") }
             throw RaftClientError(
                 .refused, "a write with a key needs members of 0.9.0 or later; upgrade all of them: \(error.message)",
                 reason: .node(.unsupportedByMembers))
