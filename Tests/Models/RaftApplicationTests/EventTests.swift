@@ -235,9 +235,29 @@ struct EventTests {
     @Test("Below cluster version 8, a snapshot has no events")
     func earlierVersion() throws {
         var replicas = [LoneReplica(SmallBoard(), version: .lowest), LoneReplica(SmallBoard(), version: .lowest)]
-        #expect(try replicas[0].apply(Post()) == [.start])
+        try replicas[0].apply(Post())
         try replicas[1].apply(Post(count: 0))
         #expect(try replicas[0].snapshot() == replicas[1].snapshot())
+    }
+
+    @Test("A reader is told of the events that were dropped below cluster version 8, and members agree on later ones")
+    func droppedInUpgrade() throws {
+        var knowing = LoneReplica(SmallBoard(), version: .lowest)
+        let earlier = try knowing.apply(Post())[0]
+        let last = try knowing.apply(Post())[0]
+        var unaware = LoneReplica(SmallBoard(), version: .lowest)
+        for _ in 1...2 { try unaware.apply(Post(count: 0)) }
+        knowing.machine.context.clusterVersion = .newest
+        unaware.machine.context.clusterVersion = .newest
+        for count in [0, 2] {
+            #expect(try knowing.apply(Post(count: count)) == unaware.apply(Post(count: count)))
+            var restarted = LoneReplica(SmallBoard())
+            try restarted.restore(knowing.snapshot())
+            let events = restarted.machine.context.events
+            #expect([.start, earlier, last].map(events.place) == [.dropped, .dropped, .kept])
+            #expect(try events.records(after: last, limit: 1000).records().count == count)
+            #expect(unaware.machine.context.events.place(of: last) == .kept)
+        }
     }
 
     @Test("Saved events that are cut short or out of order are an error")

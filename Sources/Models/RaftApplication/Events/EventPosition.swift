@@ -5,9 +5,11 @@ internal import Raft
 /// It is coded as its ``description``, a text of at most 37 letters, digits and hyphens.
 public struct EventPosition: Hashable, Sendable, Codable, LosslessStringConvertible {
     /// The number of events before it.
-    let number: UInt64
+    package let number: UInt64
     /// A hash of all those events, under the secret seeds of their entries. So another history has another one, even after
     /// two restores of one backup, and it reveals nothing about events that its reader may not see.
+    ///
+    /// With number 0, it is the last entry whose events were dropped below cluster version 8.
     let mark: UInt64
 
     /// The position before the first event that was ever emitted.

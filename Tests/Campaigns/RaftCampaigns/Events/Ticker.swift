@@ -28,9 +28,8 @@ struct Ticker: ReplicatedApplication, Codable {
 
     private mutating func emit(in context: inout Context) {
         let position = context.emit(count + 1)
-        // The cluster's version has no events yet.
-        guard position != .start else { return }
-        count += 1
+        // Below cluster version 8, the event is dropped.
+        if position.number > 0 { count += 1 }
         report(count, position)
     }
 }
