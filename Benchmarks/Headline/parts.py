@@ -11,6 +11,7 @@ from .allocations import AllocationCounter
 from .overload import overload
 from .restarts import restarts
 from .runner import Figures, Runner, Skipped, path_of
+from .service import service
 from .snapshots import snapshots
 from .system_calls import SystemCallCounter, can_count, next_line
 from .wan import wan
@@ -241,6 +242,7 @@ PARTS = {
     "library": Part(library, ["vote-benchmark"]),
     "overload": Part(overload, ["vote-benchmark"]),
     "snapshots": Part(snapshots, ["vote-benchmark"]),
+    "service": Part(service, ["SchedulerExample"]),
     "actors": Part(actors, ["actor-benchmark"], seconds=8),
     "server": Part(server, ["raft-benchmark"]),
     "failover": Part(failover, ["raft-benchmark"]),

@@ -123,6 +123,25 @@ def snapshots_table(snapshots: Figures) -> str:
     return f"{table(head, rows)}\n\n{note}"
 
 
+def service_table(service: Figures) -> str:
+    def row(title: str, load: str, field: str = "callsPerSecond", etcd_load: str | None = None) -> list[str]:
+        theirs = service["etcd"][etcd_load or load][field] if "etcd" in service else None
+        return [title, *comparison(service["ours"][load][field], theirs)]
+
+    head = ["", "swift-raft", *([f"etcd {service['etcdVersion']}", "ratio"] if "etcd" in service else [])]
+    return table(head, [
+        row("writes/s, one caller", "alone"),
+        row("writes/s", "writes"),
+        row("writes/s, ours with idempotency keys", "keys", etcd_load="writes"),
+        row("linearizable reads/s", "queries"),
+        row("events/s, one reader", "oneReader", "eventsPerSecond"),
+        row("events/s, sum of 1,000 readers", "manyReaders", "eventsPerSecond"),
+        row("writes/s beside those readers", "manyReaders"),
+        row("writes/s beside 100 stalled readers", "stalledReaders"),
+        row("peak MiB of a member beside them", "stalledReaders", "peakMebibytes"),
+        row("the same without readers", "writes", "peakMebibytes")])
+
+
 def actors_table(runs: Figures) -> str:
     head = ["", "actors"]
     if "natsVersion" in runs:
@@ -232,6 +251,7 @@ TABLES: dict[str, dict[str, Callable[[Figures], str]]] = {
     "library": {"library": library_table, "tuning": tuning_table},
     "overload": {"overload": overload_table},
     "snapshots": {"snapshots": snapshots_table},
+    "service": {"service": service_table},
     "actors": {"actors": actors_table},
     "server": {"server": server_table},
     "failover": {"failover": failover_table},

@@ -1,6 +1,6 @@
 // What all programs in this folder share: the options, the certificates, and the callers.
 //
-// Each program but nats.go runs three nodes of a Raft library in one process, writes to them, and ends with a line
+// Each program but nats.go and gateway.go runs three nodes of a Raft library in one process, writes to them, and ends with a line
 // of JSON; see report. `raft-benchmark cluster` and `raft-benchmark durable` run it with --peer NAME=PATH.
 package main
 
