@@ -21,6 +21,7 @@ LOADS = {
     "queries": "--clients 64 --queries",
     "oneReader": "--clients 64 --readers 1",
     "manyReaders": "--clients 64 --readers 1000",
+    "noStalledReaders": "--clients 64 --stalls",
     "stalledReaders": "--clients 64 --readers 100 --stalls",
 }
 VALUE_BYTES = 256

@@ -138,8 +138,9 @@ def service_table(service: Figures) -> str:
         row("events/s, sum of 1,000 readers", "manyReaders", "eventsPerSecond"),
         row("writes/s beside those readers", "manyReaders"),
         row("writes/s beside 100 stalled readers", "stalledReaders"),
-        row("peak MiB of a member beside them", "stalledReaders", "peakMebibytes"),
-        row("the same without readers", "writes", "peakMebibytes")])
+        row("the same without them", "noStalledReaders"),
+        row("peak MiB of a member, beside 100 stalled readers", "stalledReaders", "peakMebibytes"),
+        row("the same without them", "noStalledReaders", "peakMebibytes")])
 
 
 def actors_table(runs: Figures) -> str:

@@ -26,7 +26,7 @@ var (
 	queries   = flag.Bool("queries", false, "make linearizable reads in place of writes")
 	keys      = flag.Bool("keys", false, "give each write an idempotency key")
 	readers   = flag.Int("readers", 0, "the number of streams that follow the writes")
-	stalls    = flag.Bool("stalls", false, "let those streams read nothing")
+	stalls    = flag.Bool("stalls", false, "let those streams read nothing, and first fill the buffers of their sockets")
 )
 
 type connection struct {
@@ -62,8 +62,8 @@ func (c connection) request(line, headers, body string) (io.Reader, error) {
 func encoded(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 
 // call adds a job or a key with this name, or makes a read that finds nothing.
-func (c connection) call(name string) error {
-	value := strings.Repeat("x", *valueSize)
+func (c connection) call(name string, size int) error {
+	value := strings.Repeat("x", size)
 	line, headers, body := "POST /commands", "", fmt.Sprintf(`{"submit":{"spec":"%s"}}`, value)
 	switch {
 	case *isEtcd && *queries:
@@ -131,7 +131,14 @@ func main() {
 	}
 	start := time.Now()
 	call := func(client int) error {
-		return connections[client].call(fmt.Sprint(start.UnixNano(), "-", callCount.Add(1)))
+		return connections[client].call(fmt.Sprint(start.UnixNano(), "-", callCount.Add(1)), *valueSize)
+	}
+	if *stalls {
+		// Linux buffers up to 4 MiB for a socket.
+		for number := range 50 {
+			check(connections[0].call(fmt.Sprint("large-", number), 100_000))
+		}
+		time.Sleep(5 * time.Second)
 	}
 	drive(*clients, *seconds/10, call)
 	eventsBefore, begin := eventCount.Load(), time.Now()
