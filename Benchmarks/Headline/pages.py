@@ -1,7 +1,7 @@
 """Puts the results of Benchmarks/measure between the marks of the README and the manual.
 
 The results name the release and the machine of the latest measurement, and each part names its own. A part of another release or
-machine says so below its table, and the README leaves it out.
+machine says so below its table. The README has the parts of the same release and machine as `library`.
 """
 import re
 import textwrap
@@ -21,9 +21,18 @@ OVERLOAD_PICTURE = "overload.svg"
 Results = dict[str, Any]
 
 
-def current_parts(results: Results) -> dict[str, Results]:
+def parts_like(model: Results, results: Results) -> dict[str, Results]:
     return {name: part for name, part in results["parts"].items()
-            if part["release"] == results["release"] and part["machine"] == results["machine"]}
+            if part["release"] == model["release"] and part["machine"] == model["machine"]}
+
+
+def current_parts(results: Results) -> dict[str, Results]:
+    return parts_like(results, results)
+
+
+def readme_parts(results: Results) -> dict[str, Results]:
+    """Measuring only a part that the README does not show must not empty it."""
+    return parts_like(results["parts"].get("library", results), results)
 
 
 def origin(parts: list[Results]) -> str:
@@ -66,7 +75,7 @@ def server_paragraphs(figures: dict[str, Figures]) -> list[str]:
 
 
 def readme_block(results: Results) -> str:
-    parts = current_parts(results)
+    parts = readme_parts(results)
     figures = {name: part["figures"] for name, part in parts.items()}
     method = "Medians of three runs, with three members, mutual TLS, and every write synced. Zones are emulated."
     paragraphs = [textwrap.fill(f"{origin(list(parts.values()))} {method}", 130)]
@@ -108,7 +117,7 @@ def write(root: Path, results: Results) -> None:
         blocks["overload"] = f"![Useful writes and recovery against the offered load]({OVERLOAD_PICTURE})\n\n{blocks['overload']}"
     replace_blocks(root / "docs/reference/performance.md", blocks)
     replace_blocks(root / "README.md", {"figures": readme_block(results)})
-    if "wan" in current_parts(results):
+    if "wan" in readme_parts(results):
         wan = results["parts"]["wan"]["figures"]
         puts = {name: [Put(*put) for put in wan[system]["failover"]] for system, name in system_names(wan).items()}
         (root / PICTURE).write_text(failover_picture(puts))
