@@ -135,7 +135,7 @@ package final class EventFeed: Sendable {
 
     /// Returns each event of a page as one line of JSON. Recent events are converted once for all readers.
     package func json(of page: EncodedEventPage) throws(RaftError) -> EventPage<String> {
-        try runningProgram { () throws(RaftError) in try page.page(decoded.json) }
+        try runningProgram(blocksReplica: false) { () throws(RaftError) in try page.page(decoded.json) }
     }
 
     // MARK: One reader
@@ -188,7 +188,8 @@ package final class EventFeed: Sendable {
     private func filtered(_ page: EncodedEventPage, by filter: EventRequest.Filter) throws(RaftError)
         -> EncodedEventPage
     {
-        try runningProgram { () throws(RaftError) in
+        // The reader's loop also serves the commands and queries of all clients.
+        try runningProgram(blocksReplica: true) { () throws(RaftError) in
             let shown = try page.page { record throws(RaftError) in
                 filter(try decoded.event(in: record)) ? record : nil
             }
@@ -198,11 +199,14 @@ package final class EventFeed: Sendable {
         }
     }
 
-    /// A trap in a rule or a decoder counts like one in a query.
-    private func runningProgram<Value>(_ body: () throws(RaftError) -> Value) throws(RaftError) -> Value {
+    /// A trap in a rule or a decoder counts like one in a watched query, because all members get an event at once.
+    private func runningProgram<Value>(blocksReplica: Bool, _ body: () throws(RaftError) -> Value) throws(RaftError)
+        -> Value
+    {
         let subject = TrapSubject(query: [], named: EventRequest.queryName)
-        if let refusal = traps?.refusal(of: subject) { throw refusal }
-        return try traps.run({ subject }, blocksReplica: false, body)
+        guard let traps else { return try body() }
+        if let refusal = traps.refusal(of: subject) { throw refusal }
+        return try traps.run({ subject }, isEverywhere: true, blocksReplica: blocksReplica, body)
     }
 
     // MARK: The shared wait
