@@ -232,12 +232,18 @@ struct EventTests {
         #expect(new.objections(to: old.encoded)?.contains { $0.text.hasPrefix("in the event, ") } == true)
     }
 
-    @Test("Below cluster version 8, a snapshot has no events")
+    @Test("Below cluster version 8, a snapshot has no events, and a restart does not hide that")
     func earlierVersion() throws {
         var replicas = [LoneReplica(SmallBoard(), version: .lowest), LoneReplica(SmallBoard(), version: .lowest)]
         try replicas[0].apply(Post())
         try replicas[1].apply(Post(count: 0))
-        #expect(try replicas[0].snapshot() == replicas[1].snapshot())
+        let snapshot = try replicas[0].snapshot()
+        #expect(try snapshot == replicas[1].snapshot())
+        // A program that gains events later has dropped none.
+        for (isOfThisProgram, place) in [(true, EventLog.Place.dropped), (false, .kept)] {
+            try replicas[1].restore(snapshot, isOfThisProgram: isOfThisProgram)
+            #expect(replicas[1].machine.context.events.place(of: .start) == place)
+        }
     }
 
     @Test("A reader is told of the events that were dropped below cluster version 8, and members agree on later ones")

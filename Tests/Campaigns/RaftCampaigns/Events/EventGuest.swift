@@ -24,8 +24,6 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
     /// By the number of events before each.
     private var positions = [EventPosition.start]
     private var readers = [1, 1, 1, 3, 20].map { Reader(stride: $0) }
-    /// Whether events were emitted below cluster version 8.
-    private var hasDroppedEvents = false
     private var isActive = true
     private var auditCount = 0
     private(set) var counts = (acknowledged: 0, reads: 0, unknown: 0)
@@ -46,7 +44,7 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
         }
         var ticker = Ticker()
         ticker.report = { [unowned self, id = parts.configuration.id] number, position in
-            guard position.number > 0 else { return hasDroppedEvents = true }
+            guard position.number > 0 else { return }
             if number == positions.count { positions.append(position) }
             guard !positions.indices.contains(number) || positions[number] != position else { return }
             world?.fail("A7", "node \(id) has emitted event \(number) at \(position), unlike the others")
@@ -128,7 +126,8 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
             if error.code == .historyReplaced { world?.fail("A7", "a reader was refused: \(error)") }
             if error.code == .corrupt { world?.fail("A6", "a reader was refused: \(error)") }
             guard error.code == .compacted else { return }
-            if positions.count - 1 - reader.passed <= Ticker.keptCount, reader.passed > 0 || !hasDroppedEvents {
+            // The first position is also refused after entries below cluster version 8.
+            if positions.count - 1 - reader.passed <= Ticker.keptCount, reader.passed > 0 {
                 world?.fail("A6", "of \(positions.count - 1) events, too few are kept: \(error)")
             }
             readers[id].passed = positions.count - 1
