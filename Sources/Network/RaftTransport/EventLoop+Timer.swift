@@ -1,10 +1,10 @@
-internal import NIOCore
+package import NIOCore
 
 extension EventLoop {
     /// Runs `work` after a delay. It is cheaper than `scheduleTask`, because it makes no promise.
     ///
     /// - Parameter runsAtShutdown: whether `work` runs early if the loop shuts down. Otherwise it is dropped.
-    func setTimer(in delay: TimeAmount, runsAtShutdown: Bool = false, _ work: @escaping @Sendable () -> Void) {
+    package func setTimer(in delay: TimeAmount, runsAtShutdown: Bool = false, _ work: @escaping @Sendable () -> Void) {
         let handler = TimerHandler(work: work, runsAtShutdown: runsAtShutdown)
         do { _ = try scheduleCallback(in: delay, handler: handler) } catch {
             handler.didCancelScheduledCallback(eventLoop: self)

@@ -89,6 +89,42 @@ struct LongLivedClientTests {
         await stop(second, witness)
     }
 
+    @Test("Reads go on while the only endpoint listens, but is closed to clients")
+    func endpointIsClosed() async throws {
+        let members = founders(1, 2, 3)
+        let (second, third) = (start(2, members), start(3, members))
+        var options = NodeOptions<Counter>()
+        options.clients.allow(Totals.self)
+        let client = try client()
+        try await withRaftNode(
+            id: 1, directory: lab.data(1), machine: Counter(), listen: address(1), tls: lab.files(1), members: members,
+            options: options, configure: RuntimeLab.quick, logger: lab.logger
+        ) { node in
+            #expect(try await client.query(Totals(), .local).total == 0)
+            try await learned(1, 2, 3, by: client)
+            node.gate.hold(because: "it replays its log")
+            #expect(try await client.query(Totals(), .local).total == 0)
+        }
+        await client.close()
+        await stop(second, third)
+    }
+
+    @Test("Reads go on when a node of another cluster has taken the address of the only endpoint")
+    func endpointIsForeign() async throws {
+        let members = founders(1, 2, 3)
+        let (first, second, third) = (start(1, members), start(2, members), start(3, members))
+        let client = try client()
+        #expect(try await client.query(Totals(), .local).total == 0)
+        try await learned(1, 2, 3, by: client)
+        await stop(first)
+        let answer = try await RuntimeLab().run(1, listen: address(1), members: founders(1)) { _ in
+            try await client.query(Totals(), .local)
+        }
+        #expect(answer.total == 0)
+        await client.close()
+        await stop(second, third)
+    }
+
     @Test("An idle client and its stream follow the cluster to other machines")
     func move() async throws {
         let (old, new) = (start(1, founders(1)), start(2, .join))
@@ -109,6 +145,23 @@ struct LongLivedClientTests {
         try await learned(2, by: client)
         await client.close()
         await stop(new)
+    }
+
+    @Test("An idle client still learns the members after its only endpoint has restarted")
+    func idleThroughRestart() async throws {
+        var first = start(1, founders(1))
+        let second = start(2, .join)
+        let client = try client()
+        try await client.write(.init(amount: 1))
+        try await learned(1, by: client)
+        await stop(first)
+        first = start(1, .mustHaveData)
+        try await withAdminClient(endpoints: [address(1)], tls: files(.admin)) { admin in
+            try await admin.addMember(2, at: address(2), waiting: true, timeout: Self.patience)
+        }
+        try await learned(1, 2, by: client)
+        await client.close()
+        await stop(first, second)
     }
 
     @Test("The client of a group goes on at other hosts while its only one is down")
@@ -176,9 +229,12 @@ struct LongLivedClientTests {
                 try await admin.addMember(2, at: address(2), waiting: true, timeout: Self.patience)
                 async let applied = #expect(throws: RaftError.self) { try await node.untilApplied(1_000_000) }
                 async let state = #expect(throws: RaftError.self) { try await node.state.until { $0.total > 0 } }
+                async let read = #expect(throws: RaftError.self) {
+                    try await node.read(.atLeast(1_000_000)) { $0.total }
+                }
                 try await admin.changeMembership(.remove(2), timeout: Self.patience)
-                let codes = await [applied?.code, state?.code]
-                #expect(codes == [.notLeader, .notLeader])
+                let codes = await [applied?.code, state?.code, read?.code]
+                #expect(codes == [.notLeader, .notLeader, .notLeader])
                 try await node.until { $0.isRemoved }
             }
         }

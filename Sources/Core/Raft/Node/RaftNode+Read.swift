@@ -15,7 +15,11 @@ extension RaftNode {
         _ consistency: ReadConsistency = .linearizable, timeout: Duration? = nil,
         _ body: @escaping @Sendable (borrowing Machine) throws -> Value
     ) async throws -> Value {
-        try await waitingItself { task in
+        // Such a read is a wait without end, so a shutdown or a removal must end it.
+        if timeout == nil, case .atLeast(let index) = consistency, gate.lastApplied < index {
+            try await untilApplied(index)
+        }
+        return try await waitingItself { task in
             let call = programRead(consistency, .duringHandover) { machine in
                 do { task.resume(returning: try body(machine)) } catch { task.resume(throwing: error) }
             } failure: { error in

@@ -169,7 +169,7 @@ struct  Raft__Client__V1__ListMembersResponse
   size_t n_others;
   char **others;
   /*
-   * False if this node is a witness, or is no member.
+   * False if this node is closed to clients, is a witness, or is no member.
    */
   protobuf_c_boolean serves;
   /*

@@ -8,7 +8,7 @@ package struct ListMembersResponse: Hashable, MappedMessage {
 
     /// Where clients reach the other members.
     package var others: [String]
-    /// Whether the node that answers is a member with data.
+    /// Whether the node that answers is a member with data, and is open to clients.
     package var serves: Bool
     /// The index of the configuration.
     package var index: LogIndex
@@ -20,11 +20,12 @@ package struct ListMembersResponse: Hashable, MappedMessage {
         self.index = index
     }
 
-    package init(_ status: NodeStatus) {
+    package init(_ status: NodeStatus, isOpen: Bool) {
         let members = status.configuration?.members.filter { !$0.isWitness } ?? []
         self.init(
             others: members.filter { $0.id != status.id }.map(\.address),
-            serves: !status.isRemoved && members.contains { $0.id == status.id }, index: status.configurationID.index)
+            serves: isOpen && !status.isRemoved && members.contains { $0.id == status.id },
+            index: status.configurationID.index)
     }
 
     package static let format = MessageFormat(

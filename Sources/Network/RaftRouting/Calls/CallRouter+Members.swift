@@ -13,13 +13,24 @@ extension CallRouter {
         endpoints: [String], tls: TLSContext, group: (any EventLoopGroup)? = nil, options: RaftClientOptions
     ) -> @Sendable () -> CallRouter {
         let generations = ClientGenerations(endpoints: endpoints, timeout: options.bounded.timeout)
-        let members = MemberWatch(endpoints: endpoints)
-        let connector = TLSConnector(
-            tls: tls, group: group ?? MultiThreadedEventLoopGroup.singleton, generations: generations, members: members)
+        let group = group ?? MultiThreadedEventLoopGroup.singleton
+        let members = MemberWatch(endpoints: endpoints, on: group.any())
+        let connector = TLSConnector(tls: tls, group: group, generations: generations, members: members)
         return {
-            CallRouter(
+            let router = CallRouter(
                 endpoints: endpoints, connector: connector, options: options, clock: SystemClock(),
                 random: { .random(in: 0..<1) }, tls: tls, generations: generations, members: members)
+            members.adopt(router)
+            return router
+        }
+    }
+
+    /// Dials in the background the endpoints, and the members if those have failed.
+    func connectUnlessConnected() {
+        guard !survey(.client).nodes.contains(where: { $0.state == .open }) else { return }
+        let now = clock.now
+        for endpoint in directory.withLock({ $0.dialsForUnservedCall(now: now) }) {
+            pool.prepare(endpoint, purpose: .client)
         }
     }
 

@@ -95,6 +95,7 @@ struct TLSConnector: Connector {
             return connection
         } catch {
             generations?.failed(at: endpoint)
+            if purpose == .client { members?.noteLoss(error) }
             throw error
         }
     }

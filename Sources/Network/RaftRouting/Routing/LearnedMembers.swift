@@ -4,7 +4,7 @@ internal import Raft
 struct LearnedMembers: Hashable, Sendable {
     /// Where the members with data are, in ascending order.
     private(set) var addresses: [String] = []
-    /// The client's own endpoints that answer, but are witnesses or no members.
+    /// The client's own endpoints that answer, but are closed, witnesses or no members.
     private(set) var outsiders: Set<String> = []
     private let endpoints: Set<String>
     private var index = LogIndex.zero

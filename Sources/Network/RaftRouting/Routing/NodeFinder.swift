@@ -66,7 +66,11 @@ package final class NodeFinder {
         }
         while true {
             try noteLateRefusals()
-            guard left > .zero else { throw RaftClientError(.unavailable, errors.text, reason: errors.reason) }
+            guard left > .zero else {
+                let code: RaftClientError.Code =
+                    route.isRefusedEverywhere(client.endpoints) ? .notAuthorized : .unavailable
+                throw RaftClientError(code, errors.text, reason: errors.reason)
+            }
             let view = client.survey(purpose)
             switch route.next(view) {
             case .ask(let endpoint, let forwards):
@@ -144,7 +148,8 @@ package final class NodeFinder {
 
     private func refused(_ endpoint: String) throws(RaftClientError) {
         route.refused(endpoint)
-        if route.isRefusedEverywhere(client.endpoints) {
+        // After a move, the endpoints may be revoked, or be nodes of another cluster.
+        if route.isRefusedEverywhere(client.endpoints + (client.members?.learned.addresses ?? [])) {
             throw RaftClientError(.notAuthorized, errors.text, reason: errors.reason)
         }
     }

@@ -159,7 +159,10 @@ package final class NodeServer: Sendable {
         shared.server.announce { [weak node] in node?.generation }
         shared.releaseClients(afterHearing: others.count)
         var clients = own.clients
-        clients.register(ClientMethods.listMembers) { $0.respond(node.withStatus(ListMembersResponse.init).encoded()) }
+        clients.register(ClientMethods.listMembers) { call in
+            let isOpen = node.gate.isOpen
+            call.respond(node.withStatus { ListMembersResponse($0, isOpen: isOpen) }.encoded())
+        }
         shared.server.serve(.client, clients)
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(
