@@ -68,6 +68,14 @@ groups:
           summary: "The groups of the host {{ $labels.instance }} refuse new actors and idempotency keys"
           description: "Add memory or hosts, remove actors, or shorten keyLifetime. They accept again by themselves."
 
+      - alert: RaftKeysFillUp
+        expr: max by (job) (raft_stored_key_bytes / raft_stored_key_limit_bytes) > 0.65
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The idempotency keys of {{ $labels.job }} take {{ $value | humanizePercentage }} of their limit"
+          description: "At the limit, writes with a new key are refused. Raise maximumKeyBytes, shorten keyLifetime, or send no key with commands that are safe to repeat."
+
       - alert: RaftReplicasMissing
         expr: max by (job) (raft_votes_missing) > 0 or raft_replicas_missing > 0
         for: 15m

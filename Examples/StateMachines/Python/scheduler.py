@@ -22,8 +22,11 @@ class Cluster:
         self._tls = tls
 
     def write(self, command: dict[str, Any], patience: float = 60) -> Any:
-        """Returns the output. The key makes it safe to repeat the command at another member."""
-        headers = {"Content-Type": "application/json", "Idempotency-Key": str(uuid.uuid4())}
+        """Returns the output. The command is repeated at another member if necessary."""
+        headers = {"Content-Type": "application/json"}
+        # A key keeps its reply for a day, and the other commands are safe to repeat without one.
+        if "submit" in command:
+            headers["Idempotency-Key"] = str(uuid.uuid4())
         with self._request("POST", "/commands", json.dumps(command), headers, patience) as response:
             return json.load(response)
 
@@ -57,10 +60,14 @@ class Cluster:
                 if response.status not in (408, 429, 503, 504) or time.monotonic() > deadline:
                     raise Refusal(f"{error['reason']}: {error['message']}")
             except (OSError, http.client.HTTPException) as error:
-                if isinstance(error, ssl.SSLCertVerificationError) or time.monotonic() > deadline:
+                if is_about_certificate(error) or time.monotonic() > deadline:
                     raise
             connection.close()
             time.sleep(0.5)
+
+
+def is_about_certificate(error: Exception) -> bool:
+    return isinstance(error, ssl.SSLError) and any(word in (error.reason or "") for word in ("CERTIFICATE", "UNKNOWN_CA"))
 
 
 def messages(response: http.client.HTTPResponse) -> Iterator[dict[str, str]]:

@@ -171,6 +171,32 @@ struct NodeHTTPTests {
         }
     }
 
+    @Test("After a trap in the rule for events, which all members run at once, they end in turn")
+    func trapInRule() async throws {
+        try await cluster { nodes in
+            let node = nodes[2]
+            try await node.write(.init(account: "ann"), timeout: patience)
+            let pause = Locked(Duration.zero)
+            let request = EventRequest(
+                after: .start, filter: { _ in TrapScope.noteTrap { length in pause.withLock { $0 = length } } },
+                waits: false, isLinearizable: true, timeout: patience)
+            _ = try await node.eventFeed().read(request, on: node.loop, onShutdown: { _ in })
+            #expect(pause.withLock { $0 } > .zero)
+        }
+    }
+
+    @Test("A removed member sends its callers away without further attempts")
+    func removed() async throws {
+        try await cluster { nodes in
+            try await eventually("node 3 is removed", limit: patience) {
+                for node in nodes { _ = try? await node.membership.remove(3) }
+                return nodes[2].status.isRemoved
+            }
+            let answer = try await post("/queries/Balance", own, to: 3)
+            #expect(answer.status == 503 && answer.body.contains("call another node"))
+        }
+    }
+
     @Test("A command with a key is applied once at any member, and the key belongs to its caller")
     func keys() async throws {
         let bob = try lab.issue("test/client/bob", at: ip)

@@ -24,6 +24,14 @@ package enum EntryContent: Hashable, Sendable {
     }
 }
 
+extension Entry {
+    /// The hash of the command's idempotency key, by which a repetition is recognized; nil without a key.
+    package var keyHashText: String? {
+        guard kind == .sessionCommand, let key = try? KeyHeader(of: payload) else { return nil }
+        return hexadecimal(key.hash.low, digits: 16)
+    }
+}
+
 extension SessionOperation: CustomStringConvertible {
     /// A short sentence, such as "session 12 ends".
     var description: String {

@@ -88,6 +88,7 @@ package struct HTTPFailure: Error {
             self.init(
                 reason, error.message, mayHaveApplied: error.outcome == .unknown,
                 isFromReplica: reason != .unavailable && reason != .outcomeUnknown)
+        case let error as RaftError where error.isHeld: self.init(.held, error.message)
         case let error as RaftError:
             self.init(error.jsonFault == nil ? .refused : .invalidJSON, error.message)
             field = error.jsonFault?.path

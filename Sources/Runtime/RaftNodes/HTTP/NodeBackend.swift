@@ -23,7 +23,8 @@ private struct NodeBackend<Engine: ServingEngine>: JSONBackend {
         let service = DirectService(handlers, principal: caller.withoutAddress)
         return CallRouter(
             endpoints: ["node \(node.raft.settings.id)"],
-            connector: OwnConnector(service: service), options: options,
+            connector: OwnConnector(
+                service: service, isRemoved: { [raft = node.raft] in raft.withStatus(\.isRemoved) }), options: options,
             on: ClientRuntime())
     }
 
@@ -39,17 +40,22 @@ private struct NodeBackend<Engine: ServingEngine>: JSONBackend {
 
 private struct OwnConnector: Connector {
     let service: DirectService
+    let isRemoved: @Sendable () -> Bool
 
     func connect(to endpoint: String, purpose: Purpose, timeout: Duration) -> any Channel {
-        OwnChannel(LocalChannel(service))
+        OwnChannel(LocalChannel(service), isRemoved: isRemoved)
     }
 }
 
 /// Keeps a router at this node, which is the only one that it can reach.
 private final class OwnChannel: ChannelWrapper {
     let base: any Channel
+    private let isRemoved: @Sendable () -> Bool
 
-    init(_ base: any Channel) { self.base = base }
+    init(_ base: any Channel, isRemoved: @escaping @Sendable () -> Bool) {
+        self.base = base
+        self.isRemoved = isRemoved
+    }
 
     var direct: (any DirectChannel)? { base.direct }
     func close() async { await base.close() }
@@ -62,7 +68,8 @@ private final class OwnChannel: ChannelWrapper {
 
     func translated(_ status: RPCStatus) -> RPCStatus {
         guard var detail = status.detail else { return status }
-        if detail.code == RaftError.Code.stopped.description, detail.outcome == .nothingHappened {
+        let hasLeft = detail.code == RaftError.Code.stopped.description || detail.kind == .notLeader && isRemoved()
+        if hasLeft, detail.outcome == .nothingHappened {
             // Another attempt would fail in the same way.
             return RPCStatus(.cancelled, "\(status.message); call another node", wasSent: false)
         }

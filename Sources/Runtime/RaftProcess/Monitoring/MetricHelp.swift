@@ -176,6 +176,7 @@ enum MetricHelp {
         "raft_stored_timer_bytes": "An estimate of the memory of those timers.",
         "raft_stored_keys": "The idempotency keys of all replicas in this process.",
         "raft_stored_key_bytes": "An estimate of the memory of those keys, with their replies.",
+        "raft_stored_key_limit_bytes": "The memory of keys at which a node refuses new ones. Hosts do not report it.",
         // Messages that are on their way count too.
         "raft_stored_messages": "The waiting messages between actors of all replicas in this process.",
         "raft_stored_message_bytes": "The size of those messages.",

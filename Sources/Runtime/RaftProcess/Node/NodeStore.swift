@@ -28,7 +28,10 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     }
     var gauges: [String: Double] {
         let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }
-        let common = ["unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing)]
+        let common = [
+            "unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing),
+            "stored_key_limit_bytes": Double(node.settings.maximumKeyBytes),
+        ]
         return own.gauges().merging(common) { own, _ in own }.merging(memory?.gauges ?? [:]) { own, _ in own }
     }
 

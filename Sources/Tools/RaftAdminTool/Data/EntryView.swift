@@ -28,7 +28,7 @@ struct EntryView {
         case .success(.blank): "start of a term"
         case .success(.command(let bytes)): text(bytes)
         case .success(.sessionCommand(let request, let bytes)):
-            "session \(request.session), command \(request.sequence): \(text(bytes))"
+            "session \(request.session), command \(request.sequence)\(entry.keyHashText.map { ", key hash \($0)" } ?? ""): \(text(bytes))"
         case .success(.session(let text)), .success(.note(let text)): text
         case .success(.configuration(let configuration)): "\(configuration)"
         }
@@ -50,7 +50,7 @@ struct EntryView {
             case .success(.sessionCommand(let request, let bytes)):
                 [
                     .init("session", .number(request.session.rawValue)), .init("sequence", .number(request.sequence)),
-                ] + fields(bytes)
+                ] + keyFields + fields(bytes)
             case .success(.session(let text)): [.init("text", .string(text))]
             case .success(.configuration(let configuration)): [.init("text", .string("\(configuration)"))]
             }
@@ -60,6 +60,8 @@ struct EntryView {
                 .init("kind", .string(kind)), .init("bytes", .number(UInt64(entry.payload.count))),
             ] + own)
     }
+
+    private var keyFields: [JSON.Field] { entry.keyHashText.map { [.init("keyHash", .string($0))] } ?? [] }
 
     private func fields(_ bytes: ArraySlice<UInt8>) -> [JSON.Field] {
         server?.describe(command: bytes)?.fields ?? [JSON.bytes("payload", Array(bytes))]

@@ -27,7 +27,10 @@ struct SnapshotInspect<Server: ServerData>: ParsableCommand {
     @Flag(help: "With --data: also read all snapshots completely and verify their checksums.")
     var verify = false
 
-    @Flag(help: "With FILE: print only the state of a Codable program, as JSON. That of hosts is an object of groups.")
+    @Flag(
+        help:
+            "With FILE: print only the state of a Codable program, as JSON. A Date is seconds since 2001. The state of hosts is an object of groups."
+    )
     var state = false
 
     @Option(name: [.customShort("o"), .customLong("output")], help: "The output format: table or json.")

@@ -21,6 +21,10 @@ struct EntryContentTests {
         var bytes: [UInt8] = []
         request.encode(into: &bytes)
         #expect(try EntryContent(Self.entry(.sessionCommand, bytes + [7])) == .sessionCommand(request, [7]))
+        #expect(try Self.entry(.sessionCommand, bytes + [7]).keyHashText == nil)
+        var key: [UInt8] = []
+        KeyHeader(hash: KeyHash(low: 0xAB, high: 1), commandDigest: 0).encode(into: &key)
+        #expect(try Self.entry(.sessionCommand, key + bytes + [7]).keyHashText == "00000000000000ab")
     }
 
     @Test(
