@@ -117,12 +117,17 @@ struct LongLivedClientTests {
         #expect(try await client.query(Totals(), .local).total == 0)
         try await learned(1, 2, 3, by: client)
         await stop(first)
-        let answer = try await RuntimeLab().run(1, listen: address(1), members: founders(1)) { _ in
-            try await client.query(Totals(), .local)
+        let (answer, outage) = try await RuntimeLab().run(1, listen: address(1), members: founders(1)) { _ in
+            let answer = try await client.query(Totals(), .local)
+            await stop(third)
+            let outage = await #expect(throws: RaftClientError.self) {
+                try await client.query(Totals(), timeout: .seconds(10))
+            }
+            return (answer, outage)
         }
-        #expect(answer.total == 0)
+        #expect(answer.total == 0 && outage?.code == .unavailable)
         await client.close()
-        await stop(second, third)
+        await stop(second)
     }
 
     @Test("An idle client and its stream follow the cluster to other machines")

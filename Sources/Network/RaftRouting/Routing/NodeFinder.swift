@@ -21,6 +21,8 @@ package final class NodeFinder {
     /// The longest time before the deadline in which nodes are too far away to be asked again.
     private let maximumReserve: Duration
     private var hasFailed = false
+    /// Whether a node has accepted the certificate, and answered.
+    private var hasMetMember = false
     private var route: Route
     private var errors = CallErrors()
     /// The last attempt at each node, unless it has failed. In TLS 1.3, a node refuses a certificate only after the
@@ -67,9 +69,9 @@ package final class NodeFinder {
         while true {
             try noteLateRefusals()
             guard left > .zero else {
-                let code: RaftClientError.Code =
-                    route.isRefusedEverywhere(client.endpoints) ? .notAuthorized : .unavailable
-                throw RaftClientError(code, errors.text, reason: errors.reason)
+                // A firewall may hide the learned members from a client whose certificate is refused.
+                let isRefused = !hasMetMember && route.isRefusedEverywhere(client.endpoints)
+                throw RaftClientError(isRefused ? .notAuthorized : .unavailable, errors.text, reason: errors.reason)
             }
             let view = client.survey(purpose)
             switch route.next(view) {
@@ -162,6 +164,7 @@ package final class NodeFinder {
     ) async throws(RaftClientError) {
         let isFirstFailure = !hasFailed
         hasFailed = true
+        if status.detail != nil { hasMetMember = true }
         route.asked(endpoint)
         errors.note(status, at: endpoint)
         client.note(status, from: endpoint, purpose)
