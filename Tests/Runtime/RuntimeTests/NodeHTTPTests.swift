@@ -4,6 +4,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
+@testable import Raft
+
 private struct Purse: ReplicatedApplication, Codable {
     struct Pay: ReplicatedCommand, Codable {
         var account: String
@@ -171,11 +173,13 @@ struct NodeHTTPTests {
         }
     }
 
-    @Test("After a trap in the rule for events, which all members run at once, they end in turn")
+    @Test("After a trap in the rule for events, which all members run at once, those that take turns end in turn")
     func trapInRule() async throws {
         try await cluster { nodes in
             let node = nodes[2]
             try await node.write(.init(account: "ann"), timeout: patience)
+            // As on a host. A single node has no other groups to protect.
+            node.traps?.takeTurn(as: 3, among: try #require(node.status.configuration))
             let pause = Locked(Duration.zero)
             let request = EventRequest(
                 after: .start, filter: { _ in TrapScope.noteTrap { length in pause.withLock { $0 = length } } },
