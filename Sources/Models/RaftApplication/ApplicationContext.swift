@@ -71,10 +71,10 @@ public struct ApplicationContext<Machine: ReplicatedApplication>: Sendable {
     /// Sets or renews a lease: a timer for `duration` after ``now`` that starts again after an outage.
     ///
     /// It starts again under each new leader, and after the cluster could not write for half of its duration (at least a
-    /// second), or the clocks have jumped that far. Below cluster version 8 it is a plain timer, as it is after `setTimer`.
+    /// second), or the clocks have jumped that far. After `setTimer` it is a plain timer.
     public mutating func setLease(_ timer: Machine.Timer, for duration: Duration) {
         let due = now + duration
-        guard clusterVersion >= .eventsAndLeases, due > time else { return setTimer(timer, at: due) }
+        guard due > time else { return setTimer(timer, at: due) }
         misuse?.note("sets a timer")
         if timers.leaseClock == nil { timers.leaseClock = LeaseClock(term: entry.term) }
         let lease = LeaderTime(sinceEpoch: duration).nanoseconds

@@ -232,38 +232,24 @@ struct EventTests {
         #expect(new.objections(to: old.encoded)?.contains { $0.text.hasPrefix("in the event, ") } == true)
     }
 
-    @Test("Below cluster version 8, a snapshot has no events, and a restart does not hide that")
+    @Test("Events from before a rise of the cluster version are kept, also in another build's snapshot")
     func earlierVersion() throws {
-        var replicas = [LoneReplica(SmallBoard(), version: .lowest), LoneReplica(SmallBoard(), version: .lowest)]
-        try replicas[0].apply(Post())
-        try replicas[1].apply(Post(count: 0))
-        let snapshot = try replicas[0].snapshot()
-        #expect(try snapshot == replicas[1].snapshot())
-        // A program that gains events later has dropped none.
-        for (isOfThisProgram, place) in [(true, EventLog.Place.dropped), (false, .kept)] {
-            try replicas[1].restore(snapshot, isOfThisProgram: isOfThisProgram)
-            #expect(replicas[1].machine.context.events.place(of: .start) == place)
-        }
+        var replica = LoneReplica(SmallBoard(), version: .lowest)
+        let first = try replica.apply(Post(count: 2))[0]
+        try replica.restore(replica.snapshot(), isOfThisProgram: false)
+        replica.machine.context.clusterVersion = .newest
+        try replica.apply(Post())
+        let events = replica.machine.context.events
+        #expect([.start, first].map(events.place) == [.kept, .kept])
+        #expect(try events.records(after: first, limit: 1000).records().count == 2)
     }
 
-    @Test("A reader is told of the events that were dropped below cluster version 8, and members agree on later ones")
-    func droppedInUpgrade() throws {
-        var knowing = LoneReplica(SmallBoard(), version: .lowest)
-        let earlier = try knowing.apply(Post())[0]
-        let last = try knowing.apply(Post())[0]
-        var unaware = LoneReplica(SmallBoard(), version: .lowest)
-        for _ in 1...2 { try unaware.apply(Post(count: 0)) }
-        knowing.machine.context.clusterVersion = .newest
-        unaware.machine.context.clusterVersion = .newest
-        for count in [0, 2] {
-            #expect(try knowing.apply(Post(count: count)) == unaware.apply(Post(count: count)))
-            var restarted = LoneReplica(SmallBoard())
-            try restarted.restore(knowing.snapshot())
-            let events = restarted.machine.context.events
-            #expect([.start, earlier, last].map(events.place) == [.dropped, .dropped, .kept])
-            #expect(try events.records(after: last, limit: 1000).records().count == count)
-            #expect(unaware.machine.context.events.place(of: last) == .kept)
-        }
+    @Test("A cluster whose version is held serves its events")
+    func heldVersion() throws {
+        let cluster = try TestCluster(configure: { $0.environment.supportedVersion = .lowest }, machine: { Board() })
+        for _ in 1...15 { try cluster.write(Post()) }
+        try cluster.restart(cluster.leader())
+        #expect(try cluster.events().events.map(\.number) == Array(1...15))
     }
 
     @Test("Saved events that are cut short or out of order are an error")

@@ -160,12 +160,13 @@ struct LeaseTests {
         #expect(try replica.apply(.left("a")) == .seconds(10))
     }
 
-    @Test("Below cluster version 8 it is a timer, and is stored like one")
+    @Test("It outlasts an outage in every cluster version")
     func earlierVersion() throws {
-        var replicas = [LoneReplica(Workers(), version: .lowest), LoneReplica(Workers(), version: .lowest)]
-        try replicas[0].apply(.lease("a", seconds: 10))
-        try replicas[1].apply(.timer("a", seconds: 10))
-        #expect(try replicas[0].snapshot() == replicas[1].snapshot())
+        var replica = LoneReplica(Workers(), version: .lowest)
+        try replica.apply(.lease("a", seconds: 10))
+        try replica.restore(replica.snapshot())
+        replica.time += .seconds(60)
+        #expect(try replica.apply(.left("a")) == .seconds(10))
     }
 
     @Test("A lease without time fires at once, and the longest one overflows nothing")

@@ -23,8 +23,6 @@ public struct ClusterVersion: RawRepresentable, Hashable, Comparable, Sendable, 
     package static let seals = ClusterVersion(rawValue: 8)
     /// From this version on, the leader gives each entry of an application a random seed.
     package static let entrySeeds = ClusterVersion(rawValue: 8)
-    /// From this version on, an application has events and leases.
-    package static let eventsAndLeases = ClusterVersion(rawValue: 8)
     /// From this version on, the ``SessionTable`` limits the sum of its replies.
     static let limitedReplies = ClusterVersion(rawValue: 8)
     /// From this version on, a write can have an idempotency key: see ``KeyHeader``.

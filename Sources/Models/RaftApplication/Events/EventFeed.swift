@@ -63,8 +63,7 @@ package final class EventFeed: Sendable {
     /// A page has at most this size, unless one event is larger.
     private static let pageBytes = 256 << 10
 
-    /// Its value is nil below the cluster version that has events.
-    private let source: ReplicatedState<EventLog?>
+    private let source: ReplicatedState<EventLog>
     private let gate: ServingGate
     private let traps: ReplicaTraps?
     private let setDeadline: @Sendable (Duration, @escaping @Sendable (RaftError) -> Void) -> @Sendable () -> Void
@@ -74,7 +73,7 @@ package final class EventFeed: Sendable {
     /// Nil for an application without events.
     init?<Machine>(of node: RaftNode<HostedApplication<Machine>>) {
         guard Machine.emitsEvents else { return nil }
-        source = node.state.part { $0.context.clusterVersion >= .eventsAndLeases ? $0.context.events : nil }
+        source = node.state.part { $0.context.events }
         gate = node.gate
         traps = node.traps
         setDeadline = { node.setDeadline(within: $0, "the events were not read", expired: $1) }
@@ -87,8 +86,8 @@ package final class EventFeed: Sendable {
     ///
     /// - Parameters:
     ///   - loop: makes the page, and runs the filter.
-    ///   - completion: called once, on any thread. It fails with `compacted`, `historyReplaced`, `unsupportedByMembers`,
-    ///     `corrupt` for an event that the filter cannot read, or like a read.
+    ///   - completion: called once, on any thread. It fails with `compacted`, `historyReplaced`, `corrupt` for an
+    ///     event that the filter cannot read, or like a read.
     /// - Returns: a function that cancels the request.
     @discardableResult
     package func read(_ request: EventRequest, on loop: any Loop, completion: @escaping Completion)
@@ -151,12 +150,9 @@ package final class EventFeed: Sendable {
         guard isOpen else { return }
         source.add(wait) { [self] log, _ in
             guard wait.settle() else { return true }
-            let log: EventLog? = copy log
+            let log: EventLog = copy log
             reader.progress.withLock { $0.isUpToDate = true }
-            reader.loop.post(
-                Block { [self] in
-                    if let log { serve(reader, from: log) } else { reader.end(.failure(Self.unsupported)) }
-                })
+            reader.loop.post(Block { [self] in serve(reader, from: log) })
             return true
         }
     }
@@ -231,7 +227,7 @@ package final class EventFeed: Sendable {
             for reader in state.withLock({ exchange(&$0, with: State()).waiting }) { reader.end(.failure(error)) }
         }
         source.add(wait) { [self] log, _ in
-            guard !publish(log ?? EventLog()) else { return false }
+            guard !publish(log) else { return false }
             _ = wait.settle()
             return true
         }
@@ -260,13 +256,6 @@ package final class EventFeed: Sendable {
     // MARK: Errors
 
     private static let remedy = "read the state again, and follow from there"
-
-    private static var unsupported: RaftError {
-        RaftError(
-            .unsupportedByMembers,
-            "events need cluster version \(ClusterVersion.eventsAndLeases); upgrade all members, and let the version rise"
-        )
-    }
 
     private static func compacted(_ position: EventPosition, in log: EventLog) -> RaftError {
         RaftError(

@@ -41,8 +41,6 @@ struct EventLog: Sendable {
     private(set) var end = EventPosition.start
 
     var start: EventPosition { full.first?.start ?? last.start }
-    /// The same on every member. Not all may know of the events that were dropped below cluster version 8.
-    var agreedEnd: EventPosition { end.number == 0 ? .start : end }
     var byteCount: Int { fullByteCount + last.byteCount }
 
     /// Appends the event that follows ``end``, and drops whole pages above the limit. The newest event always stays.
@@ -63,7 +61,6 @@ struct EventLog: Sendable {
 
     func place(of position: EventPosition) -> Place {
         guard position.number <= end.number else { return .beyondEnd }
-        if position.number == 0, start.number == 0 { return position.mark < start.mark ? .dropped : .kept }
         guard position.number >= start.number else { return .dropped }
         return page(pageNumber(after: position)).position(position.number) == position ? .kept : .otherHistory
     }
@@ -96,21 +93,12 @@ struct EventLog: Sendable {
 }
 
 extension EventLog {
-    /// Below cluster version 8 no event is kept, because a member of 0.8.0 would leave them out of its snapshots.
-    init(afterDroppedEventsOf entry: LogIndex) { self.init(start: EventPosition(number: 0, mark: entry.rawValue)) }
-
-    private init(start: EventPosition) {
-        self.init()
-        last = Page(start: start)
-        end = start
-    }
-
     init(decoding bytes: ArraySlice<UInt8>, limit: Int) throws(RaftError) {
         var reader = ByteReader(bytes, of: "saved events")
-        self.init(start: try EventPosition(from: &reader))
-        guard !reader.rest.isEmpty || end.number == 0 && end != .start else {
-            throw RaftError(.corrupt, "saved events: there is none")
-        }
+        self.init()
+        end = try EventPosition(from: &reader)
+        last = Page(start: end)
+        guard !reader.rest.isEmpty else { throw RaftError(.corrupt, "saved events: there is none") }
         while !reader.rest.isEmpty {
             let record = try EventRecord(from: &reader)
             guard end.number < .max >> 1, record.position.number == end.number + 1 else {

@@ -8,8 +8,6 @@ public struct EventPosition: Hashable, Sendable, Codable, LosslessStringConverti
     package let number: UInt64
     /// A hash of all those events, under the secret seeds of their entries. So another history has another one, even after
     /// two restores of one backup, and it reveals nothing about events that its reader may not see.
-    ///
-    /// With number 0, it is the last entry whose events were dropped below cluster version 8.
     let mark: UInt64
 
     /// The position before the first event that was ever emitted.

@@ -20,7 +20,7 @@ struct ContextCopy<Machine: ReplicatedApplication>: Sendable {
         leaseClock = context.timers.leaseClock
         effects = context.effects
         messageStore = context.messageStore
-        events = context.clusterVersion >= .eventsAndLeases ? context.events : EventLog()
+        events = context.events
         keys = context.keys.log
         groupID = context.origins.groupID
         earlier = context.earlier

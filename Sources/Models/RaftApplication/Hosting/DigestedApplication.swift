@@ -34,7 +34,7 @@ struct DigestedApplication<Machine: ReplicatedApplication>: Encodable {
             try container.encode(context.messageStore.digest, forKey: .messages)
         }
         if context.keys.count > 0 { try container.encode(context.keys.digest, forKey: .keys) }
-        if context.events.agreedEnd != .start { try container.encode(context.events.end, forKey: .events) }
+        if context.events.end != .start { try container.encode(context.events.end, forKey: .events) }
         if let clock = context.leaseClock {
             let digest = StableHash.mix(context.timers.scheduleDigest, CodedValue.digest(of: clock))
             try container.encode(digest, forKey: .leases)

@@ -68,10 +68,6 @@ enum SavedContext<Machine: ReplicatedApplication> {
         if let bytes = try Section.agenda.take(from: &contents) {
             let agenda = try CodedValue.state(Agenda.self, from: bytes)
             context.begin(last, at: LeaderTime(nanoseconds: agenda.time), for: nil)
-            if Machine.emitsEvents, context.clusterVersion < .eventsAndLeases, contents.isOfThisProgram {
-                // The snapshot cannot say which entries have emitted, because 0.8.0 refuses any further field.
-                context.events = EventLog(afterDroppedEventsOf: last.index)
-            }
             context.origins.groupID = agenda.groupID
             context.timers.leaseClock = agenda.leaseClock
             context.timers.add(agenda.timers)

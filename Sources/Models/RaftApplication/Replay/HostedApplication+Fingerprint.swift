@@ -12,7 +12,7 @@ extension HostedApplication {
         visit("(times of timers)", timers.queue.scheduleDigest)
         // Every build runs the logged values. But one that requests more for old entries would log and run those.
         visit("(effects)", context.earlier.runsUnloggedEffects ? listedEffects : pendingEffectCount)
-        if Machine.emitsEvents { visit("(events)", context.events.agreedEnd) }
+        if Machine.emitsEvents { visit("(events)", context.events.end) }
         if messageApplier != nil { visit("(messages)", context.messageStore.isEmpty ? 0 : context.messageStore.digest) }
     }
 

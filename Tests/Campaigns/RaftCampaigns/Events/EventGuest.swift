@@ -44,7 +44,6 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
         }
         var ticker = Ticker()
         ticker.report = { [unowned self, id = parts.configuration.id] number, position in
-            guard position.number > 0 else { return }
             if number == positions.count { positions.append(position) }
             guard !positions.indices.contains(number) || positions[number] != position else { return }
             world?.fail("A7", "node \(id) has emitted event \(number) at \(position), unlike the others")
@@ -115,7 +114,7 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
         let reader = readers[id]
         do throws(RaftError) {
             let page = try result.get().decoded(as: Int.self)
-            let end = page.position.number == 0 ? 0 : positions.lastIndex(of: page.position) ?? -1
+            let end = positions.lastIndex(of: page.position) ?? -1
             let expected = stride(from: reader.passed + 1, through: end, by: 1).filter { $0 % reader.stride == 0 }
             if end < reader.passed || page.events != expected || page.positions != expected.map({ positions[$0] }) {
                 world?.fail("A6", "after event \(reader.passed), a reader got \(page.events) up to \(page.position)")
@@ -126,8 +125,7 @@ final class EventGuest: CampaignGuest, @unchecked Sendable {
             if error.code == .historyReplaced { world?.fail("A7", "a reader was refused: \(error)") }
             if error.code == .corrupt { world?.fail("A6", "a reader was refused: \(error)") }
             guard error.code == .compacted else { return }
-            // The first position is also refused after entries below cluster version 8.
-            if positions.count - 1 - reader.passed <= Ticker.keptCount, reader.passed > 0 {
+            if positions.count - 1 - reader.passed <= Ticker.keptCount {
                 world?.fail("A6", "of \(positions.count - 1) events, too few are kept: \(error)")
             }
             readers[id].passed = positions.count - 1

@@ -27,9 +27,7 @@ struct Ticker: ReplicatedApplication, Codable {
     mutating func fire(_ timer: Int, in context: inout Context) { emit(in: &context) }
 
     private mutating func emit(in context: inout Context) {
-        let position = context.emit(count + 1)
-        // Below cluster version 8, the event is dropped.
-        if position.number > 0 { count += 1 }
-        report(count, position)
+        count += 1
+        report(count, context.emit(count))
     }
 }
