@@ -138,18 +138,6 @@ tests:
           - { labels: '{alertname="RaftMemoryFillsUp",instance="a"}', value: 1 }
           - { labels: '{alertname="RaftMemoryShort",instance="b"}', value: 1 }
 
-  - name: A node whose idempotency keys near their limit, and a host without one
-    interval: 1m
-    input_series:
-      - { series: 'raft_stored_key_bytes{job="raft",instance="a"}', values: "70x20" }
-      - { series: 'raft_stored_key_limit_bytes{job="raft",instance="a"}', values: "100x20" }
-      - { series: 'raft_stored_key_bytes{job="raft-hosts",instance="b"}', values: "70x20" }
-    promql_expr_test:
-      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
-        eval_time: 10m
-        exp_samples:
-          - { labels: '{alertname="RaftKeysFillUp",job="raft"}', value: 1 }
-
   - name: Groups that stay misplaced, even while their leaders change
     interval: 1m
     input_series:

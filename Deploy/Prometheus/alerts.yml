@@ -58,7 +58,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory limit"
-          description: "At 80 % a host's groups refuse new actors and keys, and a node may soon lack the room for a snapshot. Add memory, or remove data; for hosts, see docs/actors/operate-hosts.md."
+          description: "At 80 % a host's groups refuse new actors and keys, and a node may refuse new keys and lack the room for a snapshot. Add memory, or remove data; for hosts, see docs/actors/operate-hosts.md."
 
       - alert: RaftMemoryShort
         expr: max_over_time(raft_host_memory_is_short[2m]) == 1
@@ -67,14 +67,6 @@ groups:
         annotations:
           summary: "The groups of the host {{ $labels.instance }} refuse new actors and idempotency keys"
           description: "Add memory or hosts, remove actors, or shorten keyLifetime. They accept again by themselves."
-
-      - alert: RaftKeysFillUp
-        expr: max by (job) (raft_stored_key_bytes / raft_stored_key_limit_bytes) > 0.65
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The idempotency keys of {{ $labels.job }} take {{ $value | humanizePercentage }} of their limit"
-          description: "At the limit, writes with a new key are refused. Raise maximumKeyBytes, shorten keyLifetime, or send no key with commands that are safe to repeat."
 
       - alert: RaftReplicasMissing
         expr: max by (job) (raft_votes_missing) > 0 or raft_replicas_missing > 0

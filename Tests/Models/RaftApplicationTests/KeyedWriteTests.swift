@@ -126,15 +126,19 @@ struct KeyedWriteTests {
 
     @Test("A full cluster refuses new keys and forgets none, and takes writes without a key")
     func full() throws {
-        let cluster = try TestCluster(configure: { $0.maximumKeyBytes = 2000 }, machine: { PlainOrders() })
-        var count = 0
-        while count < 100, code(of: { try cluster.write(.open, key: "k\(count)") }) == nil { count += 1 }
-        #expect((10..<40).contains(count))
-        try cluster.advance(by: .seconds(1))
+        let cluster = try TestCluster { PlainOrders() }
+        func setRoom(_ hasRoom: Bool) {
+            for member in cluster.guest.members.values {
+                member.programNode?.hasRoomForKeys.withLock { $0 = { _ in hasRoom } }
+            }
+        }
+        let count = 20
+        for number in 0..<count { try cluster.write(.open, key: "k\(number)") }
+        setRoom(false)
         #expect(code { try cluster.write(.open, key: "new") } == .noMemory)
         for number in 0..<count { #expect(try cluster.write(.open, key: "k\(number)") == number + 1) }
         #expect(try cluster.write(.open) == count + 1)
-        try cluster.skipTime(by: .seconds(24 * 3600))
+        setRoom(true)
         #expect(try cluster.write(.open, key: "new") == count + 2)
     }
 

@@ -37,26 +37,17 @@ struct KeyedClientTests {
         }
     }
 
-    private func cluster(
-        maximumKeyBytes: Int = 1 << 20, _ body: @escaping @Sendable ([RaftNode<Account>]) async throws -> Void
-    ) async throws {
-        try await node(1, maximumKeyBytes) { first in
-            try await node(2, maximumKeyBytes) { second in try await body([first, second]) }
-        }
+    private func cluster(_ body: @escaping @Sendable ([RaftNode<Account>]) async throws -> Void) async throws {
+        try await node(1) { first in try await node(2) { second in try await body([first, second]) } }
     }
 
-    private func node(
-        _ id: NodeID, _ maximumKeyBytes: Int, _ body: @escaping @Sendable (RaftNode<Account>) async throws -> Void
-    ) async throws {
+    private func node(_ id: NodeID, _ body: @escaping @Sendable (RaftNode<Account>) async throws -> Void) async throws {
         var options = NodeOptions<Account>()
         options.clients.allowCommands()
         try await withRaftNode(
             id: id, directory: lab.data(id), machine: Account(), listen: addresses[Int(id.rawValue) - 1],
             tls: lab.files(id), members: InitialMembers([(1, addresses[0]), (2, addresses[1])]), options: options,
-            configure: {
-                RuntimeLab.quick(&$0)
-                $0.maximumKeyBytes = maximumKeyBytes
-            }, logger: lab.logger, body)
+            configure: { RuntimeLab.quick(&$0) }, logger: lab.logger, body)
     }
 
     /// Makes one write with a new client, which stays at the given member.
@@ -90,8 +81,9 @@ struct KeyedClientTests {
 
     @Test("Another command, a bad key and a key without room are refused at every member, with their reasons")
     func refusals() async throws {
-        try await cluster(maximumKeyBytes: 1) { nodes in
+        try await cluster { nodes in
             _ = try await deposit(5, key: "k")
+            for node in nodes { node.hasRoomForKeys.withLock { $0 = { _ in false } } }
             let cases: [(key: String, reason: RaftClientError.Reason?)] = [
                 ("k", .node(.keyReused)), ("new", .noMemory), ("", nil),
             ]

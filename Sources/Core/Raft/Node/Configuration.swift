@@ -160,9 +160,6 @@ public struct Configuration: Sendable {
     /// How long the cluster remembers the idempotency key of a `write`, and its reply. The value of the member that takes
     /// the write counts. Actors have `ActorService.keyLifetime`.
     public var keyLifetime: Duration = .seconds(86_400)
-    /// The memory for those keys. Each takes about 100 bytes plus its reply. At the limit, writes with a new key are
-    /// refused; those that are under way can exceed it.
-    public var maximumKeyBytes = 256 << 20
     /// Receives the steps that this node takes for traced commands. With nil there is no tracing, which costs nothing.
     /// See `docs/reference/audit-and-tracing.md`.
     public var tracer: (any NodeTracer)?
@@ -272,7 +269,7 @@ public struct Configuration: Sendable {
             ("maximumInflightSnapshotPieces", maximumInflightSnapshotPieces),
             ("maximumForwardedCalls", maximumForwardedCalls), ("maximumForwardedBytes", maximumForwardedBytes),
             ("maximumSnapshotBytesPerSecond", maximumSnapshotBytesPerSecond ?? 1),
-            ("maximumSnapshotBytes", maximumSnapshotBytes), ("maximumKeyBytes", maximumKeyBytes),
+            ("maximumSnapshotBytes", maximumSnapshotBytes),
             ("snapshotPolicy.entryCount", snapshotPolicy.entryCount ?? 1),
             ("snapshotPolicy.logBytes", snapshotPolicy.logBytes ?? 1),
         ] where value <= 0 {

@@ -35,6 +35,11 @@ package struct MemoryUse: Sendable {
     /// Whether freed memory that the allocator keeps could soon decide the level.
     package var isWorthTrimming: Bool { neededBytes >= limit / 100 * 60 }
 
+    /// Whether a node accepts new idempotency keys. Refusing them would not help if something else fills the memory.
+    package func hasRoom(besideKeyBytes keyBytes: Int, at level: MemoryLevel) -> Bool {
+        level == .enough || keyBytes < limit / 16
+    }
+
     /// A level ends below the mark at which it begins, so that it does not change with each measurement.
     package func level(after last: MemoryLevel) -> MemoryLevel {
         if residentBytes >= systemLimit / 100 * (last == .exhausted ? 85 : 90) { return .exhausted }

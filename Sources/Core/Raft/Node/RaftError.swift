@@ -214,7 +214,7 @@ public struct RaftError: Error, Hashable, Sendable, CustomStringConvertible {
         public static let keyReused = Code("keyReused")
         /// There is no room for a new idempotency key. Nothing happened.
         ///
-        /// Wait until keys expire, or raise ``Configuration/maximumKeyBytes``.
+        /// Add memory, or wait until keys expire.
         public static let noMemory = Code("noMemory")
         /// The transport cannot listen, or a certificate or key is unusable.
         ///

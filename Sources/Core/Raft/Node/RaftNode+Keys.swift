@@ -18,7 +18,9 @@ extension RaftNode {
         }
         if let refusal = handle.withStatus(Self.refusalOfKeys) { throw refusal }
         var key = key
-        key.setLimits(settings, stored: applier.sessionCounts)
+        key.setLifetime(settings.keyLifetime)
+        let keyBytes = applier.sessionCounts.keyBytes
+        key.mayBeNew = hasRoomForKeys.withLock { $0(keyBytes) }
         return key
     }
 

@@ -1,7 +1,7 @@
 package import Logging
 package import Raft
 
-/// Measures the memory of a node or a host whose state is in memory, and logs when its `MemoryLevel` changes.
+/// Measures the memory of a node or a host whose state or keys are in memory, and logs when its `MemoryLevel` changes.
 package final class MemoryMeter: Sendable {
     /// What follows from a lack of memory, and what to do about it.
     package struct Advice: Sendable {
@@ -14,7 +14,8 @@ package final class MemoryMeter: Sendable {
             whenExhausted: "A group refuses all messages once half of its hosts say so; add memory")
         static let node = Advice(
             noun: "node",
-            whenShort: "A snapshot may get it killed, also after each restart; add memory, or remove data",
+            whenShort:
+                "A snapshot may get it killed, and it may refuse new idempotency keys; add memory, or remove data",
             whenExhausted: "The system is about to kill it; add memory")
     }
 
@@ -44,6 +45,11 @@ package final class MemoryMeter: Sendable {
     package var gauges: [String: Double] {
         guard let use = state.withLock({ $0.use }) else { return [:] }
         return ["host_memory_needed_bytes": Double(use.neededBytes), "host_memory_limit_bytes": Double(use.limit)]
+    }
+
+    /// By the last measurement.
+    package func hasRoom(besideKeyBytes keyBytes: Int) -> Bool {
+        state.withLock { $0.use?.hasRoom(besideKeyBytes: keyBytes, at: $0.level) ?? true }
     }
 
     /// Follows the limit, and gives freed memory back so that it does not count. It ends with the services.

@@ -176,12 +176,11 @@ enum MetricHelp {
         "raft_stored_timer_bytes": "An estimate of the memory of those timers.",
         "raft_stored_keys": "The idempotency keys of all replicas in this process.",
         "raft_stored_key_bytes": "An estimate of the memory of those keys, with their replies.",
-        "raft_stored_key_limit_bytes": "The memory of keys at which a node refuses new ones. Hosts do not report it.",
         // Messages that are on their way count too.
         "raft_stored_messages": "The waiting messages between actors of all replicas in this process.",
         "raft_stored_message_bytes": "The size of those messages.",
         "raft_host_memory_needed_bytes":
-            "On a node with its state in memory, or a host of actors: its memory, with the room for snapshots and starts.",
+            "On a node with its state or keys in memory, or a host of actors: its memory, with the room for snapshots and starts.",
         // See `docs/actors/operate-hosts.md`.
         "raft_host_memory_limit_bytes": "On such a node or host: the memory that it may use.",
         "raft_host_memory_is_short": "1 while a host makes its groups refuse new actors and idempotency keys.",

@@ -167,20 +167,24 @@ package final class NodeServer: Sendable {
         shared.serve(admin: admin.table) { [weak node] in node?.announceCertificates($0, isUsed: $1) }
         let backups = NodeBackups(
             node: node, transport: transport, snapshots: snapshots, turns: admin.backupTurns, loop: shared.loop)
-        let memory = Machine.sessions == .rebuilt && !isWitness ? watchMemory(of: node) : nil
+        let memory = Machine.sessions != .none && !isWitness ? watchMemory(of: node) : nil
         shared.maintain(
             NodeStore(
                 member: member, own: own, log: log, snapshots: snapshots, backups: isWitness ? nil : backups,
                 memory: memory))
     }
 
-    private func watchMemory(of node: RaftNode<some StateMachine>) -> MemoryMeter {
+    private func watchMemory<Machine>(of node: RaftNode<Machine>) -> MemoryMeter {
         let meter = MemoryMeter(shared.settings.system, advice: .node, logger: logger)
+        let isInMemory = Machine.sessions == .rebuilt
         meter.start(on: shared)
         shared.every(.seconds(1), atOnce: true) { [weak node] in
-            let snapshotBytes = node?.withStatus { $0.snapshot?.byteCount } ?? 0
+            // A state in files has nothing in memory but its keys.
+            guard let node, isInMemory || node.sessionCounts.keyCount > 0 else { return }
+            let snapshotBytes = isInMemory ? node.withStatus { $0.snapshot?.byteCount } ?? 0 : 0
             meter.measure(decodingBytes: 2 * Int(snapshotBytes))
         }
+        node.hasRoomForKeys.withLock { $0 = meter.hasRoom }
         return meter
     }
 

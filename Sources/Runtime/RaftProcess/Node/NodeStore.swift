@@ -9,7 +9,7 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     let log: SegmentedLog
     let snapshots: SnapshotDirectory
     let backups: (any BackupOrigin)?
-    /// Nil unless the state is in memory.
+    /// Nil for a witness, and for a state in files without sessions.
     let memory: MemoryMeter?
     private var node: RaftNode<Machine> { member.node }
 
@@ -28,10 +28,7 @@ struct NodeStore<Machine: StateMachine>: ServedStore {
     }
     var gauges: [String: Double] {
         let missing = node.withStatus { $0.configuration.map { $0.members.count(where: $0.awaitsVote) } ?? 0 }
-        let common = [
-            "unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing),
-            "stored_key_limit_bytes": Double(node.settings.maximumKeyBytes),
-        ]
+        let common = ["unavailable": node.unavailableReason == nil ? 0 : 1, "votes_missing": Double(missing)]
         return own.gauges().merging(common) { own, _ in own }.merging(memory?.gauges ?? [:]) { own, _ in own }
     }
 

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The memory of a node")
 struct MemoryMeterTests {
-    @Test("A node warns once when a second copy of its state would hardly fit")
+    @Test("A node warns once when a second copy of its state would hardly fit, and then has no room for many keys")
     func warning() {
         let residentBytes = Locked(100 << 20)
         var system = ProcessSystem()
@@ -16,9 +16,11 @@ struct MemoryMeterTests {
         let lines = Locked<[String]>([])
         let meter = MemoryMeter(system, advice: .node, logger: Logger(label: "test") { _ in WarningLog(lines: lines) })
         #expect(meter.measure() == .enough)
+        #expect(meter.hasRoom(besideKeyBytes: 90 << 20))
         residentBytes.withLock { $0 = 210 << 20 }
         #expect([meter.measure(), meter.measure()] == [.short, .short])
         #expect(lines.withLock { $0.map { $0.contains("this node uses 210 MiB, needs 420 MiB") } } == [true])
+        #expect([1 << 20, 90 << 20].map(meter.hasRoom) == [true, false])
     }
 
     @Test("A node has the metrics of the alert on memory")

@@ -1,7 +1,7 @@
 /// The idempotency key of a write. It stands before the session's header in an entry of kind `.sessionCommand`.
 ///
 ///     "RAFTKEY1" · i64 time · 16 bytes of the `KeyHash` · u64 digest of the command · u32 lifetime in seconds ·
-///     u32 most keys
+///     u32 0 if a new key is refused
 ///
 /// It has all that a decision depends on, because the members' clocks, settings and releases may differ.
 package struct KeyHeader: Sendable {
@@ -16,8 +16,8 @@ package struct KeyHeader: Sendable {
     /// Tells another command with the same key.
     let commandDigest: UInt64
     var lifetimeSeconds: UInt32 = 0
-    /// A new key is refused if this many are stored. Not a size, because releases may encode a reply differently.
-    var maximumCount: UInt32 = 0
+    /// False if the member that took the write had no memory for more keys.
+    var mayBeNew = true
 
     static func begins(_ payload: ArraySlice<UInt8>) -> Bool { payload.withUnsafeBytes(begins) }
 
@@ -33,7 +33,7 @@ package struct KeyHeader: Sendable {
         bytes.put(hash.high)
         bytes.put(commandDigest)
         bytes.put(lifetimeSeconds)
-        bytes.put(maximumCount)
+        bytes.put(UInt32(mayBeNew ? 1 : 0))
     }
 
     /// Replaces the time of the header that begins at this place of the payload.
@@ -73,16 +73,11 @@ extension KeyHeader {
         hash = KeyHash(low: try rest.take(UInt64.self), high: try rest.take(UInt64.self))
         commandDigest = try rest.take(UInt64.self)
         lifetimeSeconds = try rest.take(UInt32.self)
-        maximumCount = try rest.take(UInt32.self)
+        mayBeNew = try rest.take(UInt32.self) != 0
     }
 
-    /// Takes the limits of the member that proposes the command. It estimates from its own keys how many more have room.
-    mutating func setLimits(_ settings: Configuration, stored: SessionCounts) {
-        lifetimeSeconds = UInt32(clamping: (settings.keyLifetime.bounded + .nanoseconds(999_999_999)).clampedSeconds)
-        let count = stored.keyCount
-        let usualSize = count == 0 ? 128 : max(stored.keyBytes / count, 1)
-        let room = max(settings.maximumKeyBytes - stored.keyBytes, 0) / usualSize
-        maximumCount = UInt32(clamping: max(count + room, 1))
+    mutating func setLifetime(_ lifetime: Duration) {
+        lifetimeSeconds = UInt32(clamping: (lifetime.bounded + .nanoseconds(999_999_999)).clampedSeconds)
     }
 }
 

@@ -38,7 +38,7 @@ struct WriteKeys: Sendable {
 
         let pending = reserved[key.hash]
         guard let known = pending ?? stored[key.hash] else {
-            return count < key.maximumCount ? .apply : .refuse(.keysFull(count))
+            return key.mayBeNew ? .apply : .refuse(.keysFull(count))
         }
         guard known.messageDigest == key.commandDigest else { return .refuse(.keyReused) }
         return .repeated(Self.entry(of: known), pending == nil ? .kept(known.reply.dropFirst(Self.idSize)) : .pending)

@@ -52,7 +52,7 @@ public struct SessionCounts: Hashable, Sendable {
     public var replyBytes = 0
     /// The idempotency keys of writes.
     public var keyCount = 0
-    /// Their memory, with that of their replies: see ``Configuration/maximumKeyBytes``.
+    /// Their memory, with that of their replies.
     public var keyBytes = 0
     /// Retries that got the first reply and were not applied again.
     public var repeated = 0

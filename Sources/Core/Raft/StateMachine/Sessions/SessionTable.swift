@@ -502,7 +502,7 @@ enum SessionRefusal: Sendable, Equatable {
         case .keysFull(let count):
             return RaftError(
                 .noMemory,
-                "the cluster has \(count) idempotency keys, and no room for a new one; raise maximumKeyBytes, or wait until keys expire (keyLifetime)"
+                "the cluster has \(count) idempotency keys, and no memory for a new one; add memory, wait until keys expire, or shorten keyLifetime"
             )
         case .keyWithoutTime:
             return RaftError(.overloaded, "the leader does not know the clocks of a quorum yet; try again soon")

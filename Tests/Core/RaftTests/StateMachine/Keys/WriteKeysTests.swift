@@ -67,13 +67,13 @@ private struct Replica {
 /// The payload of a write whose key lives for 10 s.
 private func write(
     _ key: String, number: UInt64, at seconds: Int? = 1, of caller: String? = nil, tags: Set<Int> = [],
-    maximumCount: UInt32 = 100
+    mayBeNew: Bool = true
 ) throws -> [UInt8] {
     let command = Ledger.Command(tags: tags)
     var header = try KeyHeader(key, of: caller, for: command)
     header.time = seconds.map { LeaderTime(sinceEpoch: .seconds($0)) }
     header.lifetimeSeconds = 10
-    header.maximumCount = maximumCount
+    header.mayBeNew = mayBeNew
     var bytes: [UInt8] = []
     header.encode(into: &bytes)
     SessionRequest(session: SessionID(1), sequence: number, lowestUnanswered: 1).encode(into: &bytes)
@@ -115,13 +115,13 @@ struct WriteKeysTests {
         #expect(replica.sessions.keys.count == 1)
     }
 
-    @Test("A full table refuses new keys, answers known ones, and has room again when keys expire")
+    @Test("A member without memory gets new keys refused, and known ones answered")
     func full() throws {
         var replica = try Replica()
         try replica.apply([write("a", number: 1)])
         let outcomes = try replica.apply([
-            write("b", number: 2, maximumCount: 1), write("a", number: 3, maximumCount: 1),
-            write("b", number: 4, at: 11, maximumCount: 1),
+            write("b", number: 2, mayBeNew: false), write("a", number: 3, mayBeNew: false),
+            write("b", number: 4, at: 11),
         ])
         #expect(outcomes == [.refused(.keysFull(1)), repetition(of: 2), .applied(output: 0)])
     }
@@ -131,7 +131,7 @@ struct WriteKeysTests {
         var replica = try Replica()
         try replica.apply([write("a", number: 1), write("b", number: 2, at: 20)])
         let outcomes = try replica.apply([
-            write("a", number: 1, at: 21), write("a", number: 1, at: 21, maximumCount: 1),
+            write("a", number: 1, at: 21), write("a", number: 1, at: 21, mayBeNew: false),
         ])
         #expect(outcomes == [repetition(of: 2), repetition(of: 2)])
     }
@@ -160,7 +160,7 @@ struct WriteKeysTests {
         let log = try (1...150).map { number in
             try write(
                 "k\(random.next() % 12)", number: UInt64(number), at: number / 3 + 1 + Int(random.next() % 4),
-                tags: random.next() % 8 == 0 ? [1] : [], maximumCount: UInt32(5 + random.next() % 6))
+                tags: random.next() % 8 == 0 ? [1] : [], mayBeNew: random.next() % 4 > 0)
         }
         var whole = try Replica()
         try whole.apply(log)
@@ -200,18 +200,10 @@ struct WriteKeysTests {
         }
     }
 
-    @Test("A member allows as many keys as fit at their average size")
-    func limits() throws {
-        var settings = Configuration(id: 1)
-        settings.maximumKeyBytes = 10_000
-        settings.keyLifetime = .milliseconds(1500)
+    @Test("A lifetime is rounded up, so that no key is forgotten early")
+    func lifetime() throws {
         var header = try KeyHeader("a", of: nil, for: Ledger.Command())
-        var stored = SessionCounts()
-        for (count, bytes, allowed) in [(0, 0, 78), (2, 2000, 10), (7, 10_001, 7), (0, 20_000, 1)] {
-            stored.keyCount = count
-            stored.keyBytes = bytes
-            header.setLimits(settings, stored: stored)
-            #expect(header.maximumCount == allowed && header.lifetimeSeconds == 2)
-        }
+        header.setLifetime(.milliseconds(1500))
+        #expect(header.lifetimeSeconds == 2)
     }
 }
