@@ -1,4 +1,5 @@
 // swift-tools-version: 6.2.3
+import CompilerPluginSupport
 import PackageDescription
 
 /// The language of every target.
@@ -50,6 +51,8 @@ let testSettings: [SwiftSetting] =
 /// What only nodes need that speak over a network, and their programs. `traits: []` beside the dependency on this package
 /// leaves it out: then SwiftPM fetches nothing but swift-collections and swift-log.
 let networking = "Networking"
+/// `@GeneratedCoding`. It is off by default, because swift-syntax takes minutes to build.
+let macros = "Macros"
 
 let package = Package(
     name: "swift-raft",
@@ -77,6 +80,7 @@ let package = Package(
         .trait(
             name: networking,
             description: "Nodes over TLS, clients, the programs, metrics, tracing and service lifecycles."),
+        .trait(name: macros, description: "The attribute @GeneratedCoding, which needs swift-syntax."),
         .default(enabledTraits: [networking]),
     ],
     dependencies: [
@@ -88,6 +92,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.6.0"),
+        .package(url: "https://github.com/swiftlang/swift-syntax", "602.0.0"..<"604.0.0"),
     ]
 )
 
@@ -241,6 +246,7 @@ package.targets += [
     tests(of: "RaftHistory"),
     tests("PaperTests", ["Raft"]),
     tests("CodingTests", ["Raft"]),
+    tests("RaftMacrosTests", ["CodingTests", "RaftSimulation"]),  // Empty without the trait.
 ].located(in: "Tests/Core")
 package.targets += [
     tests(of: "RaftTransport", ["MetricsTestKit"]),
@@ -400,6 +406,16 @@ package.products = package.products.map { product in
     return .library(name: library.name, type: library.type, targets: library.targets + beneath)
 }
 
+// MARK: The macro
+
+// It runs in the compiler, so it is added after those lists: no program links what lies beneath it.
+package.targets += [
+    macro(
+        "RaftMacros", ["SwiftCompilerPlugin", "SwiftParser", "SwiftSyntax", "SwiftSyntaxBuilder", "SwiftSyntaxMacros"])
+].located(in: "Sources/Core")
+package.targets.first { $0.name == "Raft" }?.dependencies.append(
+    .target(name: "RaftMacros", condition: .when(traits: [macros])))
+
 struct ModuleGraph {
     /// The targets that a library product can contain.
     let libraries: Set<String>
@@ -461,6 +477,13 @@ func library(_ name: String, _ uses: [String], path: String? = nil) -> Target {
 
 func program(_ name: String, _ uses: [String], path: String? = nil) -> Target {
     .executableTarget(name: name, dependencies: uses.map(dependency), path: path, swiftSettings: settings)
+}
+
+func macro(_ name: String, _ uses: [String]) -> Target {
+    .macro(
+        name: name,
+        dependencies: uses.map { .product(name: $0, package: "swift-syntax", condition: .when(traits: [macros])) },
+        swiftSettings: settings)
 }
 
 func tests(_ name: String, _ uses: [String], exclude: [String] = []) -> Target {

@@ -37,6 +37,7 @@ struct Specimen: Codable {
     var bytes: [UInt8]?, data: Data?, ints: [Int]?, counts: [UInt64]?, texts: [String]?, gaps: [Double?]?
     var set: Set<Int>?, pairs: Set<Pair>?, choices: [Choice]?, duration: Duration?, derived: Derived?
     var byName: [String: Int?]?, byNumber: [Int: Data]?, byColor: [Color: Bool]?, byPair: [Pair: [Choice]]?
+    var id: UUID?, dates: [Date]?, byID: [UUID: Set<String>]?
 }
 
 /// Makes values and bytes, mostly near the limits of the format.
@@ -48,29 +49,29 @@ struct RandomValues {
     mutating func below(_ count: Int) -> Int { Int.random(in: 0..<count, using: &generator) }
     mutating func pick<Value>(_ values: [Value]) -> Value { values[below(values.count)] }
 
-    private mutating func number<Number: FixedWidthInteger>() -> Number {
+    mutating func number<Number: FixedWidthInteger>() -> Number {
         let limit: UInt64 = pick([0, 0, 24, 1 << 7, 1 << 8, 1 << 15, 1 << 16, 1 << 31, 1 << 32, 1 << 63])
         let bits = below(8) == 0 ? generator.next() : limit &+ UInt64(below(3)) &- 1
         return Number(truncatingIfNeeded: below(3) == 0 ? ~bits : bits)
     }
 
-    private mutating func double() -> Double {
+    mutating func double() -> Double {
         pick([0, -0.0, 1.5, 1e300, .infinity, .leastNonzeroMagnitude, Double(bitPattern: generator.next()), -.nan])
     }
 
-    private mutating func text() -> String {
+    mutating func text() -> String {
         below(2) == 0
             ? pick(CoderComparison.names)
             : String(repeating: pick(["x", "ä", "😀"]), count: pick([1, 15, 16, 23, 256]))
     }
 
-    private mutating func several<Value>(_ make: (inout Self) -> Value) -> [Value] {
+    mutating func several<Value>(_ make: (inout Self) -> Value) -> [Value] {
         (0..<pick([0, 1, 2, 2, 3, 3, 25])).map { _ in make(&self) }
     }
 
-    private mutating func maybe<Value>(_ make: (inout Self) -> Value) -> Value? { below(4) == 0 ? make(&self) : nil }
+    mutating func maybe<Value>(_ make: (inout Self) -> Value) -> Value? { below(4) == 0 ? make(&self) : nil }
 
-    private mutating func dictionary<Key, Value>(_ make: (inout Self) -> (Key, Value)) -> [Key: Value]? {
+    mutating func dictionary<Key, Value>(_ make: (inout Self) -> (Key, Value)) -> [Key: Value]? {
         maybe { Dictionary($0.several(make)) { first, _ in first } }
     }
 
@@ -104,7 +105,14 @@ struct RandomValues {
         value.byNumber = dictionary { ($0.number(), Data([$0.number()])) }
         value.byColor = dictionary { ($0.pick(Specimen.Color.allCases), true) }
         value.byPair = dictionary { ($0.pair(), [$0.choice()]) }
+        value.id = maybe { $0.uuid() }
+        value.dates = maybe { $0.several { Date(timeIntervalSinceReferenceDate: $0.double()) } }
+        value.byID = dictionary { ($0.uuid(), [$0.text(), $0.text()]) }
         return value
+    }
+
+    mutating func uuid() -> UUID {
+        withUnsafeBytes(of: (generator.next(), generator.next())) { UUID(uuid: $0.load(as: uuid_t.self)) }
     }
 
     /// One value, also in forms that no encoder writes: long heads, keys in any order, and equal keys.

@@ -118,6 +118,20 @@ struct ReferenceCoderTests {
         #expect(outcomes.count(where: \.isAccepted) == 5)
     }
 
+    @Test(
+        "The same texts are a UUID",
+        arguments: [
+            "123E4567-E89B-12D3-A456-426614174000", "123e4567-e89b-12d3-a456-426614174abc",
+            "123E4567-E89B-12D3-A456-42661417400G", "123E4567-E89B-12D3-A456-42661417400", "",
+            "123E4567E-89B-12D3-A456-426614174000", "+23E4567-E89B-12D3-A456-426614174000",
+            " 23E4567-E89B-12D3-A456-426614174000", "123E4567-E89B-12D3-A456-4266141740é",
+            "123E4567-E89B-12D3-A456-42661417400\u{10}", "123E4567-E89B-12D3-A456-42661417400@",
+        ])
+    func uuid(text: String) throws {
+        let bytes = try CodedValue.message([text])
+        #expect(CoderComparison.decode([UUID].self, from: bytes[...], isStrict: true).difference == nil)
+    }
+
     @Test("A value may keep its decoder, and use it after the bytes have changed")
     func keptDecoder() throws {
         struct Lazy: Decodable {

@@ -77,6 +77,9 @@ struct ModuleGraphTests {
     /// `raft-admin` is only a list of commands; IntegrationTests runs it.
     @Test("Each module has its own tests")
     func tests() {
-        #expect(modules.keys.filter { $0 != "RaftAdminCommand" && !manifest.contains("tests(of: \"\($0)\"") } == [])
+        func hasTests(_ module: String) -> Bool {
+            manifest.contains("tests(of: \"\(module)\"") || manifest.contains("tests(\"\(module)Tests\"")
+        }
+        #expect(modules.keys.filter { $0 != "RaftAdminCommand" && !hasTests($0) } == [])
     }
 }

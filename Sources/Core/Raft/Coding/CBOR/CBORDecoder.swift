@@ -8,34 +8,58 @@ final class CBORDecoder: Decoder {
     }
 
     /// What all decoders of a value share.
-    private final class Whole {
+    final class Whole {
         @exclusivity(unchecked) var index = CBORIndex()
-        @exclusivity(unchecked) var pool: CoderPool<CBORDecoder>
+        @exclusivity(unchecked) fileprivate var pool: CoderPool<CBORDecoder>
+        @exclusivity(unchecked) fileprivate var attempt = DirectAttempt()
         /// Whether keys that the type does not have are an error. A member with an older program would otherwise apply a command
         /// without its new field, and its state would silently differ from that of the others.
-        var isStrict = false
-        var isLenient = false
+        @exclusivity(unchecked) fileprivate var isStrict = false
+        @exclusivity(unchecked) fileprivate var isLenient = false
         /// Whether a lenient decoder would have given another answer.
-        var hasMetDifference = false
+        @exclusivity(unchecked) fileprivate var hasMetDifference = false
         /// The decoders that have met unknown keys. A later step of reading may still ask for them.
-        var suspects: [CBORDecoder] = []
+        @exclusivity(unchecked) fileprivate var suspects: [CBORDecoder] = []
         /// Set while a snapshot is verified.
-        var originals: LargeCollections?
-        var refusal: DecodingError? { suspects.first { $0.state.unknownKeys?.isEmpty == false }?.unknownKeyError }
+        @exclusivity(unchecked) fileprivate var originals: LargeCollections?
+        fileprivate var refusal: DecodingError? {
+            suspects.first { $0.state.unknownKeys?.isEmpty == false }?.unknownKeyError
+        }
 
-        init(isPooled: Bool) { pool = CoderPool(isOpen: isPooled) }
+        fileprivate init(isPooled: Bool) { pool = CoderPool(isOpen: isPooled) }
 
         /// Call it only where the answer makes a difference.
-        func choosesLenientAnswer() -> Bool {
+        fileprivate func choosesLenientAnswer() -> Bool {
             hasMetDifference = true
             return isLenient
         }
 
         @inline(__always)
-        func decoder(_ token: Token, place: Int, in outer: CBORDecoder?, at step: CodingStep) -> CBORDecoder {
+        fileprivate func decoder(_ token: Token, place: Int, in outer: CBORDecoder?, at step: CodingStep) -> CBORDecoder
+        {
             let decoder = pool.take { CBORDecoder(self, isPooled: $0) }
             decoder.state = State(token: token, place: place, outer: outer, step: step, lastFound: place + 1)
             return decoder
+        }
+
+        /// Whether to begin with a ``DirectAttempt``. Large values need the decoder, which bounds their memory.
+        @inline(__always)
+        fileprivate func attempts(_ form: DirectForm, _ token: Token, place: Int) -> Bool {
+            form.exists && attempt.isWorthwhile && token.innerCount(at: place) < LargeCollections.minimumCount
+        }
+
+        /// Reads a value directly, or else with `conformance`.
+        @inline(__always)
+        fileprivate func value<Value: Decodable>(at place: Int, in form: DirectForm, or conformance: () throws -> Value)
+            throws -> Value
+        {
+            let (suspectCount, hadMetDifference) = (suspects.count, hasMetDifference)
+            do { return try FieldReader.read(at: place, in: form, of: self) } catch {}
+            suspects.removeLast(suspects.count - suspectCount)
+            hasMetDifference = hadMetDifference
+            attempt.failureCount += 1
+            defer { attempt.failureCount -= 1 }
+            return try conformance()
         }
     }
 
@@ -75,7 +99,8 @@ final class CBORDecoder: Decoder {
     private var place: Int { state.place }
 
     var codingPath: [any CodingKey] {
-        sequence(first: self) { $0.state.outer }.compactMap { $0.state.step.key }.reversed()
+        whole.attempt.notePathIsRead()
+        return sequence(first: self) { $0.state.outer }.compactMap { $0.state.step.key }.reversed()
     }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -125,7 +150,7 @@ final class CBORDecoder: Decoder {
         defer { (whole.isStrict, whole.suspects, whole.originals) = (false, [], nil) }
         let value: Value
         do {
-            value = try whole.decoder(whole.index.tokens[0], place: 0, in: nil, at: .unnamed).value(type)
+            value = try Self.value(type, whole.index.tokens[0], place: 0, of: whole, in: nil, at: .unnamed)
         } catch {
             // An unknown field explains best why a newer value cannot be read, for example a new case of an enumeration.
             throw whole.refusal ?? error
@@ -179,12 +204,38 @@ final class CBORDecoder: Decoder {
             if type == [String].self, let values: [String] = scalars(token, place: place) { return exactCast(values) }
             if type == [UInt64].self, let values: [UInt64] = scalars(token, place: place) { return exactCast(values) }
         }
-        let usedCount = whole.pool.usedCount
+        return try Self.value(type, token, place: place, of: whole, in: self, at: step())
+    }
+
+    @inline(__always)
+    private static func value<Value: Decodable>(
+        _ type: Value.Type, _ token: Token, place: Int, of whole: Whole, in outer: CBORDecoder?,
+        at step: @autoclosure () -> CodingStep
+    ) throws -> Value {
         let form = TypeForm(of: type)
-        let value = try inner(token, place: place, at: step()).value(type, in: form)
-        if form.isPlainData, whole.suspects.isEmpty { whole.pool.usedCount = usedCount }
+        func conformance() throws -> Value {
+            let usedCount = whole.pool.usedCount
+            let value = try whole.decoder(token, place: place, in: outer, at: step()).value(type, in: form)
+            if form.isPlainData, whole.suspects.isEmpty { whole.pool.usedCount = usedCount }
+            return value
+        }
+        // An element of bytes has no token of its own.
+        guard whole.attempts(form.direct, token, place: place), outer?.isBytes != true else { return try conformance() }
+        return try whole.value(at: place, in: form.direct, or: conformance)
+    }
+
+    /// Decodes a field that a ``FieldReader`` cannot read itself.
+    static func field<Value: Decodable>(at place: Int, of whole: Whole) throws -> Value {
+        try whole.attempt.beginField()
+        defer { whole.attempt.isInField = false }
+        let suspectCount = whole.suspects.count
+        let value = try value(Value.self, whole.index.tokens[place], place: place, of: whole, in: nil, at: .unnamed)
+        // The error for an unknown key needs its path.
+        guard !whole.attempt.isVoid, whole.suspects.count == suspectCount else { throw DirectAttempt.GaveUp() }
         return value
     }
+
+    private var isBytes: Bool { if case .bytes = token { true } else { false } }
 
     private func scalars<Scalar: CBORScalar>(_ token: Token, place: Int) -> [Scalar]? {
         guard case .list(let count, let end) = token, end == place + 1 + count else { return nil }
@@ -197,34 +248,63 @@ final class CBORDecoder: Decoder {
         return scalars
     }
 
-    private func value<Value: Decodable>(_ type: Value.Type) throws -> Value { try value(type, in: TypeForm(of: type)) }
+    /// Decodes this value as another type.
+    private func single<Value: Decodable>(_ type: Value.Type) throws -> Value {
+        let form = TypeForm(of: type)
+        // A map must pass `checkKeys`, because another type may have read it with other keys. A scalar has no place.
+        switch token {
+        case .text, .bytes, .list, .double:
+            guard whole.attempts(form.direct, token, place: place) else { break }
+            return try whole.value(at: place, in: form.direct) { try value(type, in: form) }
+        default: break
+        }
+        return try value(type, in: form)
+    }
 
     private func value<Value: Decodable>(_ type: Value.Type, in form: TypeForm) throws -> Value {
         if type == [UInt8].self { return exactCast(Array(try bytes(type))) }
-        if form.coding == .data { return try data(type) }
-        return innerCount >= LargeCollections.minimumCount ? try large(type) : try own(type)
-    }
-
-    /// The number of values in this one, at any depth.
-    private var innerCount: Int {
-        switch token {
-        case .list(_, let end), .map(_, let end, _): end - place - 1
-        default: 0
-        }
+        if case .data(let data) = form.direct { return try self.data(data) }
+        guard let collection = form.collection else { return try own(type) }
+        if token.innerCount(at: place) >= LargeCollections.minimumCount { return try large(type, collection) }
+        // An array's own `init(from:)` would reach each element through an existential container.
+        guard collection.isArray, case .list = token else { return try own(type) }
+        state.reader = type
+        return try self.collection(collection)
     }
 
     @inline(never)
-    private func large<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        guard let collection = type as? any LargeCollection.Type else { return try own(type) }
+    private func large<Value: Decodable>(_ type: Value.Type, _ collection: any LargeCollection.Type) throws -> Value {
         state.reader = type
         let steps = sequence(first: self) { $0.state.outer }.lazy.map(\.state.step)
         if let original = whole.originals?.collection(of: type, at: steps) {
             return try collection.decodeAndForgetElements(from: self) ? original : own(type)
         }
-        guard memberCount >= LargeCollections.minimumCount, let value = try collection.decode(from: self) else {
-            return try own(type)
+        return memberCount >= LargeCollections.minimumCount ? try self.collection(collection) : try own(type)
+    }
+
+    /// - Parameter type: the same as `Value`.
+    private func collection<Value: Decodable, Same: LargeCollection>(_ type: Same.Type) throws -> Value {
+        guard let collection = try Same.decode(from: self) else { return try own(Value.self) }
+        return exactCast(collection)
+    }
+
+    /// The elements of a list, without the existential of an unkeyed container.
+    struct Elements {
+        fileprivate let decoder: CBORDecoder
+        fileprivate var place: Int
+        let count: Int
+
+        /// Call it for each position in turn.
+        @inline(__always)
+        mutating func decode<Element: Decodable>(_ type: Element.Type, at position: Int) throws -> Element {
+            defer { place = decoder.whole.index.place(after: place) }
+            return try decoder.member(type, decoder.whole.index.tokens[place], place: place, at: .position(position))
         }
-        return value as! Value
+    }
+
+    /// Nil unless the value is a list.
+    var elements: Elements? {
+        if case .list(let count, _) = token { Elements(decoder: self, place: place + 1, count: count) } else { nil }
     }
 
     /// Of a list or a map.
@@ -289,11 +369,10 @@ final class CBORDecoder: Decoder {
         return value
     }
 
-    /// Not inlined, because the caller would then look up the optional type for every value.
-    @inline(never)
-    private func data<Value: Decodable>(_ type: Value.Type) throws -> Value {
+    /// - Parameter type: the same as `Value`.
+    private func data<Value>(_ type: (some RangeReplaceableCollection<UInt8>).Type) throws -> Value {
         if case .list = token, !whole.choosesLenientAnswer() { throw mismatch(type) }
-        return try FoundationData.make(type, from: { try bytes(type) }) ?? own(type)
+        return try bytes(type).withUnsafeBufferPointer { FoundationTypes.data(type, from: $0) }
     }
 
     /// Reads bytes in either form, because `[UInt8].encode(to:)` writes a list.
@@ -454,7 +533,14 @@ final class CBORDecoder: Decoder {
     private struct Keyed<Key: CodingKey>: KeyedDecodingContainerProtocol {
         let decoder: CBORDecoder
         var codingPath: [any CodingKey] { decoder.codingPath }
-        var allKeys: [Key] { decoder.sortedKeys.compactMap { Key(stringValue: $0) } }
+        var allKeys: [Key] {
+            // Each enum asks for this, and mostly has one key.
+            if case .map(1, _, _) = decoder.token {
+                guard let key = Key(stringValue: decoder.whole.index.key(at: decoder.place + 1)) else { return [] }
+                return [key]
+            }
+            return decoder.sortedKeys.compactMap { Key(stringValue: $0) }
+        }
 
         @inline(__always)
         private func place(of key: some CodingKey) throws -> Int {
@@ -486,6 +572,14 @@ final class CBORDecoder: Decoder {
         func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
             let place = try place(of: key)
             return try decoder.member(type, decoder.whole.index.tokens[place], place: place, at: .key(key))
+        }
+        // The standard library would search three times.
+        @inline(__always)
+        func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
+            guard let place = decoder.find(key.stringValue) else { return nil }
+            let token = decoder.whole.index.tokens[place]
+            if case .null = token { return nil }
+            return try decoder.member(type, token, place: place, at: .key(key))
         }
         func nestedContainer<Nested: CodingKey>(
             keyedBy type: Nested.Type, forKey key: Key
@@ -581,6 +675,6 @@ final class CBORDecoder: Decoder {
         func decode(_ type: UInt64.Type) throws -> UInt64 { try decoder.scalar(type) }
         func decode(_ type: Int128.Type) throws -> Int128 { try decoder.scalar(type) }
         func decode(_ type: UInt128.Type) throws -> UInt128 { try decoder.scalar(type) }
-        func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try decoder.value(type) }
+        func decode<Value: Decodable>(_ type: Value.Type) throws -> Value { try decoder.single(type) }
     }
 }

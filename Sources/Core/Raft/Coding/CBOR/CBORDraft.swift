@@ -228,12 +228,17 @@ struct CBORDraft: ~Copyable {
         // Each level copies the bytes again. In a deep value they must be few for each member, or the time would be quadratic.
         let bytesPerMember = depth < 16 ? 1 << 16 : 1 << 9
         guard memberCount > 0, pieces.count - mark.byteCount <= memberCount * bytesPerMember else { return content }
+        return .scalar(replaceByFinalBytes(content, since: mark, depth: depth))
+    }
+
+    /// Replaces all that was added since the mark by the final bytes of its value, and returns their place.
+    mutating func replaceByFinalBytes(_ content: Content, since mark: Mark, depth: Int) -> Range<Int> {
         var result = exchange(&spareResult, with: UniqueBuffer())
         move(content, since: mark, depth: depth, into: &result)
         let range = piece { $0.append(0..<result.count, of: result, discarding: true) }
         result.removeAll()
         spareResult = result
-        return .scalar(range)
+        return range
     }
 
     /// Compacts the value of a member, which is all that was added after it.
@@ -271,11 +276,20 @@ struct CBORDraft: ~Copyable {
         var pending = exchange(&sparePending, with: UniqueBuffer())
         if depth + write(content, into: &bytes, pending: &pending, discards: true) > maximumDepth { isTooDeep = true }
         sparePending = pending
+        removeAll(since: mark)
+    }
+
+    /// Removes all that was added since the mark.
+    mutating func removeAll(since mark: Mark) {
         pieces.removeAll(from: mark.byteCount)
         members.removeAll(from: mark.memberCount)
         // The numbers of the removed members will be used again.
-        keyIndexes = keyIndexes?.filter { $0.key < mark.memberCount }
+        if keyIndexes != nil { keyIndexes = keyIndexes?.filter { $0.key < mark.memberCount } }
     }
+
+    /// Lends the pieces to a ``FieldWriter``, or takes them back.
+    @inline(__always)
+    mutating func exchangePieces(with bytes: inout UniqueBuffer<UInt8>) { swap(&pieces, &bytes) }
 
     /// Adds the collection that a sorter has got.
     mutating func collection(from sorter: inout EntrySorter) -> Content { .scalar(piece { sorter.finish(into: &$0) }) }

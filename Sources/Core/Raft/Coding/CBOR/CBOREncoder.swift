@@ -4,8 +4,11 @@ final class CBOREncoder: Encoder {
 
     /// What all encoders of a value share.
     final class Whole {
-        var draft: CBORDraft
-        fileprivate var pool: CoderPool<CBOREncoder>
+        @exclusivity(unchecked) var draft: CBORDraft
+        @exclusivity(unchecked) fileprivate var attempt = DirectAttempt()
+        /// The size of the draft at which the attempt gives up.
+        @exclusivity(unchecked) fileprivate var fieldLimit = 0
+        @exclusivity(unchecked) fileprivate var pool: CoderPool<CBOREncoder>
         /// Set while a snapshot is made.
         fileprivate let originals: LargeCollections?
         /// Set while a snapshot of objects is made.
@@ -87,7 +90,8 @@ final class CBOREncoder: Encoder {
     }
 
     var codingPath: [any CodingKey] {
-        sequence(first: self) { $0.state.outer }.compactMap { $0.state.step.key }.reversed()
+        whole.attempt.notePathIsRead()
+        return sequence(first: self) { $0.state.outer }.compactMap { $0.state.step.key }.reversed()
     }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -145,7 +149,8 @@ final class CBOREncoder: Encoder {
 
     /// Whether the elements of a set or dictionary go through an ``EntrySorter``.
     func needsSorter<Elements: Collection>(for elements: Elements) -> Bool {
-        elements.count >= LargeCollections.minimumCount && whole.pairs == nil && TypeForm(of: Elements.self).isPlainData
+        elements.count >= LargeCollections.minimumCount && whole.pairs == nil && !whole.attempt.isInField
+            && TypeForm(of: Elements.self).isPlainData
     }
 
     /// Appends the final bytes of an element, which must be plain data. Nothing of it stays in the draft.
@@ -373,14 +378,21 @@ final class CBOREncoder: Encoder {
         of value: Value, _ whole: Whole, in outer: CBOREncoder?, at step: consuming CodingStep, depth: Int
     ) throws -> Content {
         if let text = whole.json?.readableText(for: value) { return whole.draft.scalar(text) }
+        if whole.attempt.isInField, whole.draft.mark.byteCount > whole.fieldLimit {
+            whole.attempt.isVoid = true
+            throw DirectAttempt.GaveUp()
+        }
+        let form = TypeForm(of: Value.self)
+        let failureCount = whole.attempt.failureCount
+        defer { whole.attempt.failureCount = failureCount }
+        if let bytes = whole.attempt(value, in: form.direct, depth: depth) { return .scalar(bytes) }
         let usedCount = whole.pool.usedCount
         let encoder = whole.encoder(in: outer, at: step, depth: depth)
-        let form = TypeForm(of: Value.self)
         if !form.isPlainData { whole.objects?.note(value, in: encoder.fieldName) }
         let start = whole.originals == nil ? 0 : whole.draft.mark.byteCount
         let content = try encoder.content(of: value, as: form.coding)
-        if let originals = whole.originals, whole.draft.mark.byteCount - start >= LargeCollections.minimumBytes {
-            originals.add(value, at: encoder.steps)
+        if whole.keepsOriginal(byteCount: whole.draft.mark.byteCount - start) {
+            whole.originals?.add(value, at: encoder.steps)
         }
         if form.isPlainData { whole.pool.usedCount = usedCount }
         return content
@@ -408,7 +420,7 @@ final class CBOREncoder: Encoder {
             if let number = inner as? any AdditiveArithmetic, isNaN(number) { throw refusal(ofNaN: value) }
             return nil
         }
-        if coding == .data, let bytes = FoundationData.bytes(of: value) { return whole.draft.bytes(bytes) }
+        if coding == .data, let bytes = FoundationTypes.bytes(of: value) { return whole.draft.bytes(bytes) }
         if Value.self == AnyHashable.self,
             let plain: any Encodable = value as? Int ?? value as? String ?? value as? Double ?? value as? Float
         {
@@ -422,6 +434,37 @@ extension CBOREncoder.Whole {
     fileprivate func write(_ value: some Encodable, into bytes: inout [UInt8]) throws {
         let content = try content(of: value, in: nil, at: .unnamed, depth: 0)
         try draft.write(content, into: &bytes)
+    }
+
+    /// An attempt gives up at such a size, and does not know the place of its field.
+    @inline(__always)
+    fileprivate func keepsOriginal(byteCount: Int) -> Bool {
+        originals != nil && byteCount >= LargeCollections.minimumBytes && !attempt.isInField
+    }
+
+    /// Returns the place of the value's final bytes in the draft; nil if it needs an encoder.
+    @inline(__always)
+    fileprivate func attempt(_ value: some Encodable, in form: DirectForm, depth: Int) -> Range<Int>? {
+        guard form.exists, attempt.isWorthwhile, json == nil else { return nil }
+        let mark = draft.mark
+        do { return try FieldWriter.write(value, in: form, depth: depth, to: self) } catch {
+            draft.removeAll(since: mark)
+            attempt.failureCount += 1
+            return nil
+        }
+    }
+
+    /// Appends the final bytes of a field that a ``FieldWriter`` cannot write itself.
+    func append(field: some Encodable, depth: Int, limit: Int) throws {
+        // The pairs would count twice if the attempt failed.
+        guard pairs == nil else { throw DirectAttempt.GaveUp() }
+        try attempt.beginField()
+        defer { attempt.isInField = false }
+        fieldLimit = limit
+        let mark = draft.mark
+        _ = draft.replaceByFinalBytes(
+            try content(of: field, in: nil, at: .unnamed, depth: depth), since: mark, depth: depth)
+        if attempt.isVoid { throw DirectAttempt.GaveUp() }
     }
 
     /// Makes it ready for the next value. Returns false if it is too large to be kept.
@@ -438,8 +481,8 @@ extension CBOREncoder.Whole {
     ) throws -> CBORDraft.Content {
         guard depth < maximumDepth else { throw CBOR.TooDeep(maximumDepth: maximumDepth) }
         if let content = direct(value, mayBeList: depth + 1 < maximumDepth) {
-            if case .scalars(let range) = content, let originals, range.count >= LargeCollections.minimumBytes {
-                originals.add(value, at: [step()] + (outer.map { Array($0.steps) } ?? []))
+            if case .scalars(let range) = content, keepsOriginal(byteCount: range.count) {
+                originals?.add(value, at: [step()] + (outer.map { Array($0.steps) } ?? []))
             }
             return content
         }

@@ -22,6 +22,15 @@ struct CBORIndex: ~Copyable {
         ///
         /// - Parameter isOrdered: The keys are short, ASCII and ascend strictly, so no two are equal as strings.
         case map(count: Int, end: Int, isOrdered: Bool)
+
+        /// The number of values in the one with this token, at any depth.
+        @inline(__always)
+        func innerCount(at place: Int) -> Int {
+            switch self {
+            case .list(_, let end), .map(_, let end, _): end - place - 1
+            default: 0
+            }
+        }
     }
 
     /// The tokens, by their places.
@@ -37,6 +46,18 @@ struct CBORIndex: ~Copyable {
         subscript(place: Int) -> Token {
             UInt(bitPattern: place) < UInt(bitPattern: buffer.count) ? buffer[place] : paged(place)
         }
+
+        /// Lends consecutive tokens. The index must not be loaded meanwhile.
+        @inline(__always)
+        func withTokens<Value>(at places: Range<Int>, _ body: (UnsafeBufferPointer<Token>) throws -> Value) rethrows
+            -> Value
+        {
+            if places.upperBound <= buffer.count { return try body(buffer.part(places)) }
+            return try copy(places).withUnsafeBufferPointer(body)
+        }
+
+        @inline(never)
+        private func copy(_ places: Range<Int>) -> [Token] { places.map { paged($0) } }
 
         @inline(never)
         private func paged(_ place: Int) -> Token { pages!.token(at: place) }
@@ -115,7 +136,7 @@ struct CBORIndex: ~Copyable {
             let first = all[offset]
             if first & 0xE0 == CBOR.Major.list || first & 0xE0 == CBOR.Major.map, let token = spanning[nextPlace] {
                 offset += 1
-                _ = try argument(of: first)
+                _ = try argument(of: first, in: all)
                 tokens.buffer.append(token)
             } else {
                 try scan(all, depth: 0, followedBy: 0)
@@ -217,13 +238,14 @@ struct CBORIndex: ~Copyable {
         if tokens.buffer.count == pageSize { beginPage() }
         let first = all[try take(1).lowerBound]
         switch first & 0xE0 {
-        case CBOR.Major.unsigned: tokens.buffer.append(.unsigned(try argument(of: first)))
-        case CBOR.Major.negative: tokens.buffer.append(.negative(try argument(of: first)))
-        case CBOR.Major.bytes: tokens.buffer.append(.bytes(try take(argument(of: first))))
-        case CBOR.Major.text: return try scanText(all, take(argument(of: first)))
-        case CBOR.Major.list: try scanList(all, count: argument(of: first), depth: depth, followedBy: laterCount)
-        case CBOR.Major.map: try scanMap(all, count: argument(of: first), depth: depth, followedBy: laterCount)
-        default: tokens.buffer.append(try simple(first))
+        case CBOR.Major.unsigned: tokens.buffer.append(.unsigned(try argument(of: first, in: all)))
+        case CBOR.Major.negative: tokens.buffer.append(.negative(try argument(of: first, in: all)))
+        case CBOR.Major.bytes: tokens.buffer.append(.bytes(try take(argument(of: first, in: all))))
+        case CBOR.Major.text: return try scanText(all, take(argument(of: first, in: all)))
+        case CBOR.Major.list:
+            try scanList(all, count: argument(of: first, in: all), depth: depth, followedBy: laterCount)
+        case CBOR.Major.map: try scanMap(all, count: argument(of: first, in: all), depth: depth, followedBy: laterCount)
+        default: tokens.buffer.append(try simple(first, in: all))
         }
         return nil
     }
@@ -272,14 +294,14 @@ struct CBORIndex: ~Copyable {
         close(.map(count: Int(count), end: nextPlace, isOrdered: isOrdered), at: place)
     }
 
-    private mutating func simple(_ first: UInt8) throws -> Token {
+    private mutating func simple(_ first: UInt8, in all: IndexedBytes) throws -> Token {
         switch first {
         case CBOR.Simple.no: return .bool(false)
         case CBOR.Simple.yes: return .bool(true)
         case CBOR.Simple.null: return .null
         default: break
         }
-        let bits = try argument(of: first)
+        let bits = try argument(of: first, in: all)
         switch first {
         case CBOR.Simple.float: return .float(Float(bitPattern: UInt32(bits)))
         case CBOR.Simple.double: return .double(Double(bitPattern: bits))
@@ -289,14 +311,14 @@ struct CBORIndex: ~Copyable {
 
     /// Reads the number of a head. Longer forms than necessary are accepted.
     @inline(__always)
-    private mutating func argument(of first: UInt8) throws -> UInt64 {
+    private mutating func argument(of first: UInt8, in all: IndexedBytes) throws -> UInt64 {
         let mark = first & 31
         if mark < 24 { return UInt64(mark) }
         guard mark < 28 else {
             throw CBOR.Malformed(description: "byte \(first) begins no value", mayBeOtherForm: true)
         }
         var value: UInt64 = 0
-        for place in try take(1 << UInt64(mark - 24)) { value = value << 8 | UInt64(bytes[place]) }
+        for byte in all[try take(1 << UInt64(mark - 24))] { value = value << 8 | UInt64(byte) }
         return value
     }
 

@@ -2,6 +2,7 @@
 ///
 /// Its own `init(from:)` lists all keys first, and holds two copies of the storage whenever that grows.
 protocol LargeCollection {
+    static var isArray: Bool { get }
     /// Has the result and the errors of `init(from:)`. Returns nil if only that can tell them.
     static func decode(from decoder: CBORDecoder) throws -> Self?
     /// Returns false if that does not prove that the collection can be decoded.
@@ -9,38 +10,40 @@ protocol LargeCollection {
 }
 
 extension LargeCollection {
+    static var isArray: Bool { false }
+
     /// Whether to make room for all elements now. Bytes of another type must not cause a huge allocation, so some elements are
     /// decoded first.
     fileprivate static func reserves(after decodedCount: Int, of count: Int) -> Bool { decodedCount == count / 16 }
 }
 
 extension Array: LargeCollection where Element: Decodable {
+    static var isArray: Bool { true }
+
     static func decode(from decoder: CBORDecoder) throws -> Self? {
-        var elements = try decoder.unkeyedContainer()
-        let count = decoder.memberCount
+        guard var elements = decoder.elements else { return nil }
         var array = Self()
-        while !elements.isAtEnd {
-            if reserves(after: array.count, of: count) { array.reserveCapacity(count) }
-            array.append(try elements.decode(Element.self))
+        for position in 0..<elements.count {
+            if reserves(after: position, of: elements.count) { array.reserveCapacity(elements.count) }
+            array.append(try elements.decode(Element.self, at: position))
         }
         return array
     }
 
     static func decodeAndForgetElements(from decoder: CBORDecoder) throws -> Bool {
-        var elements = try decoder.unkeyedContainer()
-        while !elements.isAtEnd { _ = try elements.decode(Element.self) }
+        guard var elements = decoder.elements else { return false }
+        for position in 0..<elements.count { _ = try elements.decode(Element.self, at: position) }
         return true
     }
 }
 
 extension Set: LargeCollection where Element: Decodable {
     static func decode(from decoder: CBORDecoder) throws -> Self? {
-        var elements = try decoder.unkeyedContainer()
-        let count = decoder.memberCount
+        guard var elements = decoder.elements else { return nil }
         var set = Self()
-        while !elements.isAtEnd {
-            if reserves(after: set.count, of: count) { set.reserveCapacity(count) }
-            set.insert(try elements.decode(Element.self))
+        for position in 0..<elements.count {
+            if reserves(after: set.count, of: elements.count) { set.reserveCapacity(elements.count) }
+            set.insert(try elements.decode(Element.self, at: position))
         }
         return set
     }

@@ -1,8 +1,8 @@
 internal import Synchronization
 
-/// How the coders treat a type that is no number or text.
+/// How the coders treat a type. A search for a conformance costs more than coding a small value, so each type is looked at once.
 struct TypeForm {
-    enum Coding: UInt {
+    enum Coding {
         /// By its own conformance.
         case own
         /// As bytes: Foundation's `Data`.
@@ -14,29 +14,63 @@ struct TypeForm {
         case decimal
     }
 
-    private final class Slot: Sendable {
-        /// The address of a type, with its form in the lowest three bits.
-        let word = Atomic<UInt>(0)
+    private struct Record {
+        let type: ObjectIdentifier
+        let coding: Coding
+        let isPlainData: Bool
+        let direct: DirectForm
+        let collection: (any LargeCollection.Type)?
     }
 
-    /// A search for a conformance costs more than coding a small value. Types that share a slot replace each other.
-    private static let slots = (0..<1021).map { _ in Slot() }
+    /// Records are never freed, like the descriptions of their types. Objects would cost all threads a shared count.
+    private static let records = Locked<[ObjectIdentifier: UnsafePointer<Record>]>([:])
+    /// Types that share a slot replace each other there.
+    private nonisolated(unsafe) static let slots: UnsafePointer<Atomic<UnsafePointer<Record>?>> = {
+        let slots = UnsafeMutablePointer<Atomic<UnsafePointer<Record>?>>.allocate(capacity: slotCount)
+        for place in 0..<slotCount { (slots + place).initialize(to: Atomic(nil)) }
+        return UnsafePointer(slots)
+    }()
+    private static var slotCount: Int { 1021 }
 
-    let coding: Coding
+    private let record: UnsafePointer<Record>
+
+    var coding: Coding { record.pointee.coding }
     /// Whether no value of the type has room for a coder or a container.
-    let isPlainData: Bool
+    var isPlainData: Bool { record.pointee.isPlainData }
+    var direct: DirectForm { record.pointee.direct }
+    /// The type itself, if it is an array, a set or a dictionary that can be decoded.
+    var collection: (any LargeCollection.Type)? { record.pointee.collection }
 
+    @inline(__always)
     init(of type: Any.Type) {
-        let address = UInt(bitPattern: ObjectIdentifier(type))
-        let place = Int(address % 1021)
-        let word = Self.slots[place].word.load(ordering: .relaxed)
-        if word & ~7 == address, let known = Coding(rawValue: word & 3) {
-            coding = known
-            isPlainData = word & 4 != 0
+        let slot = Self.slots + Int(UInt(bitPattern: ObjectIdentifier(type)) % UInt(Self.slotCount))
+        if let known = slot.pointee.load(ordering: .acquiring), known.pointee.type == ObjectIdentifier(type) {
+            record = known
         } else {
-            coding = Self.coding(of: type)
-            isPlainData = TypeShape.isPlainData(type)
-            Self.slots[place].word.store(address | coding.rawValue | (isPlainData ? 4 : 0), ordering: .relaxed)
+            record = Self.record(of: type)
+            slot.pointee.store(record, ordering: .releasing)
+        }
+    }
+
+    @inline(never)
+    private static func record(of type: Any.Type) -> UnsafePointer<Record> {
+        let id = ObjectIdentifier(type)
+        if let known = records.withLock({ $0[id] }) { return known }
+        // Outside the lock, because a collection asks for the form of its elements.
+        let isPlainData = TypeShape.isPlainData(type)
+        let direct = isPlainData ? DirectForm(of: type) : .none
+        let new = UnsafeMutablePointer<Record>.allocate(capacity: 1)
+        new.initialize(
+            to: Record(
+                type: id, coding: coding(of: type, direct), isPlainData: isPlainData, direct: direct,
+                collection: type as? any LargeCollection.Type))
+        return records.withLock { records in
+            guard let known = records[id] else {
+                records[id] = UnsafePointer(new)
+                return UnsafePointer(new)
+            }
+            new.deinitialize(count: 1).deallocate()
+            return known
         }
     }
 
@@ -44,12 +78,12 @@ struct TypeForm {
         type is any SignedNumeric.Type && ReadableType(type) == .decimal
     }
 
-    private static func coding(of type: Any.Type) -> Coding {
+    private static func coding(of type: Any.Type, _ direct: DirectForm) -> Coding {
+        if case .data = direct { return .data }
         if type is any HashOrdered.Type || type == AnyHashable.self { return .cast }
         if isDecimal(type) { return .decimal }
         // A wrapper may pass its encoder to the number, which then meets no container.
         let fields = TypeField.Kind(of: type) == .structure ? TypeField.all(of: type) : []
-        if fields.count == 1, isDecimal(fields[0].type) { return .decimal }
-        return FoundationData.isData(type) ? .data : .own
+        return fields.count == 1 && isDecimal(fields[0].type) ? .decimal : .own
     }
 }

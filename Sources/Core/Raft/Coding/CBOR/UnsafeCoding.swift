@@ -31,6 +31,13 @@ struct UniqueBuffer<Element>: ~Copyable {
         set { address(index).pointee = newValue }
     }
 
+    /// Valid until the buffer changes.
+    @inline(__always)
+    func part(_ range: Range<Int>) -> UnsafeBufferPointer<Element> {
+        precondition(range.lowerBound >= 0 && range.upperBound <= count)
+        return UnsafeBufferPointer(start: start?.advanced(by: range.lowerBound), count: range.count)
+    }
+
     @inline(__always)
     mutating func reserve(_ more: Int) { if more > capacity - count { grow(by: more) } }
 
@@ -126,12 +133,6 @@ private enum Pages {
 }
 
 extension UniqueBuffer<UInt8> {
-    @inline(__always)
-    func part(_ range: Range<Int>) -> UnsafeBufferPointer<UInt8> {
-        precondition(range.lowerBound >= 0 && range.upperBound <= count)
-        return UnsafeBufferPointer(start: start?.advanced(by: range.lowerBound), count: range.count)
-    }
-
     @inline(__always)
     mutating func append(copying bytes: UnsafeBufferPointer<UInt8>) {
         guard let source = bytes.baseAddress, !bytes.isEmpty else { return }
@@ -238,8 +239,11 @@ extension ArraySlice<UInt8> {
 
     /// Nil unless the part is UTF-8.
     package func text(at range: Range<Int>) -> String? {
-        // `init(validating:as:)` is not specialized, and looks up types for each call.
-        withPart(range) { $0.isASCII ? String(decoding: $0, as: UTF8.self) : String(validating: $0, as: UTF8.self) }
+        // `init(validating:as:)` is not specialized, and looks up types for each call. A repair changes the bytes.
+        withPart(range) { bytes in
+            var text = String(decoding: bytes, as: UTF8.self)
+            return text.withUTF8 { $0.hasSameBytes(as: bytes) } ? text : nil
+        }
     }
 }
 
@@ -252,12 +256,22 @@ extension UnsafeBufferPointer<UInt8> {
 
     @inline(__always)
     var isASCII: Bool {
-        var (bits, place): (UInt64, Int) = (0, 0)
-        while place + 8 <= count {
-            bits |= UnsafeRawBufferPointer(self).loadUnaligned(fromByteOffset: place, as: UInt64.self)
-            place += 8
+        let raw = UnsafeRawBufferPointer(self)
+        // The last word overlaps the one before, which saves a loop over single bytes.
+        var bits: UInt64
+        if count >= 8 {
+            bits = raw.loadUnaligned(fromByteOffset: count - 8, as: UInt64.self)
+            var place = 0
+            while place + 8 < count {
+                bits |= raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)
+                place += 8
+            }
+        } else if count >= 4 {
+            bits = UInt64(
+                raw.loadUnaligned(as: UInt32.self) | raw.loadUnaligned(fromByteOffset: count - 4, as: UInt32.self))
+        } else {
+            bits = isEmpty ? 0 : UInt64(self[0] | self[count / 2] | self[count - 1])
         }
-        for place in place..<count { bits |= UInt64(self[place]) }
         return bits & 0x8080_8080_8080_8080 == 0
     }
 
@@ -268,7 +282,9 @@ extension UnsafeBufferPointer<UInt8> {
             let order = Int(memcmp(start, otherStart, Swift.min(count, other.count)))
             return order == 0 ? count - other.count : order
         }
-        for (a, b) in zip(self, other) where a != b { return Int(a) - Int(b) }
+        for place in 0..<Swift.min(count, other.count) where self[place] != other[place] {
+            return Int(self[place]) - Int(other[place])
+        }
         return count - other.count
     }
 }

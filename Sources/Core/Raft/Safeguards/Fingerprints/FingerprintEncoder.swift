@@ -57,7 +57,7 @@ struct FingerprintEncoder: Encoder, SingleValueEncodingContainer {
         case let value as any BinaryInteger: add(UInt64(truncatingIfNeeded: value))
         case let value as any SampledCollection: try value.sample(into: self)
         default:
-            if let bytes = FoundationData.bytes(of: value) { return try add(bytes: bytes) }
+            if let bytes = FoundationTypes.bytes(of: value) { return try add(bytes: bytes) }
             try encode(value, owner.shape(of: value))
         }
     }

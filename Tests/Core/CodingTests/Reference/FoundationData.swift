@@ -1,5 +1,4 @@
-/// Recognises Foundation's `Data` by its name, because this module does not import Foundation. Its own coding takes a
-/// container for each byte.
+/// Recognises Foundation's `Data` by its name.
 enum FoundationData {
     static func isData(_ type: Any.Type) -> Bool {
         // The first test rules out nearly all types, and costs less than their name.

@@ -1,0 +1,43 @@
+#if Macros
+    /// The parts of the extension that the macro writes for a struct or an enum, as lines of Swift.
+    protocol TypeCode {
+        var keyLists: [KeyList] { get }
+        /// All that are coded.
+        var fields: [Field] { get }
+        /// The body of `init(from decoder:)`.
+        var decoding: [String] { get }
+        /// The body of `encode(to encoder:)`.
+        var encoding: [String] { get }
+        /// The body of `init(fields:)`.
+        var reading: [String] { get }
+        /// The body of `write(fields:)`.
+        var writing: [String] { get }
+    }
+
+    extension TypeCode {
+        func `extension`(of type: String) -> String {
+            """
+            extension \(type): Raft.GeneratedCodable {
+            \(keyLists.compactMap(\.declaration).joined(separator: "\n"))
+            @_disfavoredOverload public init(from decoder: any Swift.Decoder) throws {
+            \(decoding.joined(separator: "\n"))
+            }
+            @_disfavoredOverload public func encode(to encoder: any Swift.Encoder) throws {
+            \(encoding.joined(separator: "\n"))
+            }
+            public init(fields: inout Raft.FieldReader) throws {
+            \(reading.joined(separator: "\n"))
+            }
+            public func write(fields: inout Raft.FieldWriter) throws {
+            \(writing.joined(separator: "\n"))
+            }
+            private static func refuseOtherCoding(_ value: Self, _ probe: Raft.CodingProbe) throws {
+            var results = try (value.encode(to: probe), Self(from: probe))
+            probe.checkType(&results)
+            \(fields.compactMap(\.probe).joined(separator: "\n"))
+            }
+            }
+            """
+        }
+    }
+#endif
