@@ -112,6 +112,7 @@ def failover(runner: Runner) -> Figures:
     return {name: report[name] for name in ("killed", "stopped", "started", "idle")}
 
 
+PEER_ORDERS = {"dragonboat": "--clients 1024 --orders --sessions", "hashicorp": "--clients 1024 --orders"}
 # The options of each load of the vote counter, by program. The peers' callers are always at the leader.
 VOTE_LOADS = {
     # hashicorp/raft has no sessions, so it does not apply a repeated write once.
@@ -120,9 +121,8 @@ VOTE_LOADS = {
     "alone": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 1"),
     "large": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 64 --value-size 65536"),
     "untuned": {"vote-benchmark": "--clients 1024", "dragonboat": "--clients 1024 --sessions", "hashicorp": "--clients 1024"},
-    "step1": {"vote-benchmark": "--clients 1024 --tuning 1"},
-    "step2": {"vote-benchmark": "--clients 1024 --tuning 2"},
-    "step3": {"vote-benchmark": "--clients 1024 --tuning 3"},
+    "orders": {"vote-benchmark": "--clients 1024 --orders codable", **PEER_ORDERS},
+    "generated": {"vote-benchmark": "--clients 1024 --orders generated", **PEER_ORDERS},
 }
 # The libraries' names by program.
 PEER_LIBRARIES = {"hashicorp": "hashicorp/raft", "dragonboat": "dragonboat"}
@@ -189,6 +189,8 @@ def library(runner: Runner) -> Figures:
     for _ in range(runner.rounds):
         for program, load, report in votes.reports(programs):
             runs[program][load].append(report["commandsPerSecond"])
+            if load in ("orders", "generated"):
+                runs[program][f"{load}Time"].append(report["cpuMicroseconds"])
             if load == "once":
                 runs[program]["time"].append(report["cpuMicroseconds"])
                 # Go does not use malloc, and always counts its own allocations.

@@ -68,6 +68,10 @@ def library_table(library: Figures) -> str:
             ("writes/s, 1,024 callers at the leader, without sessions", "propose", "propose"),
             ("writes/s, one caller", "alone", "alone"),
             ("writes/s, 64 callers with commands of 64 KiB", "large", "large"),
+            ("orders/s, 1,024 callers at the leader, `Codable`", "orders", "orders"),
+            ("the same with `@GeneratedCoding`", "generated", "generated"),
+            ("CPU µs per order, `Codable`", "ordersTime", "orders"),
+            ("the same with `@GeneratedCoding`", "generatedTime", "generated"),
             ("CPU µs per write of the first row", "time", "once"),
             ("allocations per write of the first row", "allocations", "once"),
             ("system calls per write, one caller", "systemCalls", "alone")]:
@@ -79,13 +83,6 @@ def library_table(library: Figures) -> str:
             cells.append(ratio(ours[figure], peers[fastest][figure]))
         rows.append(cells)
     return table(head, rows)
-
-
-def tuning_table(library: Figures) -> str:
-    ours = library["ours"]
-    titles = {"untuned": "the manual's `write`", "step1": "after step 1", "step2": "after steps 1 and 2", "step3": "after steps 1 to 3"}
-    rows = [[title, cell(ours[row]), ratio(ours[row], ours["untuned"])] for row, title in titles.items()]
-    return table(["1,024 callers at the leader", "writes/s", "ratio to the first row"], rows)
 
 
 def overload_table(overload: Figures) -> str:
@@ -249,7 +246,7 @@ def bare_table(by_callers: Figures) -> str:
 
 # For each part, its tables by the names of their marks in the pages.
 TABLES: dict[str, dict[str, Callable[[Figures], str]]] = {
-    "library": {"library": library_table, "tuning": tuning_table},
+    "library": {"library": library_table},
     "overload": {"overload": overload_table},
     "snapshots": {"snapshots": snapshots_table},
     "service": {"service": service_table},

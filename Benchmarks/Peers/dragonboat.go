@@ -213,7 +213,7 @@ func createMultiplexedTan(
 
 func newMachine(shard, replica uint64) statemachine.IStateMachine {
 	if *votes {
-		return voteMachine{counts: tally{}}
+		return voteMachine{counts: newTally()}
 	}
 	return machine{}
 }

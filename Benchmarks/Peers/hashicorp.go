@@ -47,7 +47,7 @@ func main() {
 		logs, stable := stores(id)
 		snapshots := raft.NewDiscardSnapshotStore()
 		check(raft.BootstrapCluster(config, logs, stable, snapshots, transport, members))
-		counts := tally{}
+		counts := newTally()
 		var state raft.FSM = machine{}
 		if *rate > 0 {
 			state = slowMachine{voteMachine{counts: counts}}

@@ -14,19 +14,29 @@ var votes = flag.Bool("votes", false, "run the vote counter instead of a state m
 
 type vote struct{ Name, Note string }
 
-// tally has the votes for each name.
-type tally map[string]int
+// tally is the state of the vote counter, or with --orders that of the shop.
+type tally struct {
+	// counts has the votes for each name, or the number of orders.
+	counts map[string]int
+	latest map[string]*order
+	stock  map[string]int
+}
+
+func newTally() tally { return tally{map[string]int{}, map[string]*order{}, map[string]int{}} }
 
 // apply counts an encoded vote, and returns the new count of its name.
 func (t tally) apply(command []byte) int {
+	if *orders {
+		return t.place(command)
+	}
 	var v vote
 	check(json.Unmarshal(command, &v))
-	t[v.Name]++
-	return t[v.Name]
+	t.counts[v.Name]++
+	return t.counts[v.Name]
 }
 
 func (t tally) total() (sum int) {
-	for _, count := range t {
+	for _, count := range t.counts {
 		sum += count
 	}
 	return sum
@@ -41,9 +51,14 @@ func measureVotes(propose func(client int, command []byte) error, readTotal func
 		letters[i] = byte('a' + rand.Intn(26))
 	}
 	note := string(letters)
-	var ballots []vote
+	var ballots []any
 	for client := range *clients {
-		ballots = append(ballots, vote{"name-" + strconv.Itoa(client), note})
+		name := "name-" + strconv.Itoa(client)
+		if *orders {
+			ballots = append(ballots, newOrder(name))
+		} else {
+			ballots = append(ballots, vote{name, note})
+		}
 	}
 
 	result, warmUpCount := measure(func(client int) error {

@@ -101,9 +101,7 @@ struct Load<Counter: VoteCounter> {
 
     @inline(__always)
     private func cast(_ vote: Counter.Command, at node: RaftNode<Counter>) async throws {
-        if settings.tuning > 0 {
-            _ = try await node.propose(vote)
-        } else if settings.call == .write {
+        if settings.call == .write {
             try await node.write(vote)
         } else {
             let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader())

@@ -6,6 +6,7 @@ internal import RaftNodes
 @main
 struct VoteBenchmark: AsyncParsableCommand {
     enum Call: String, CaseIterable, ExpressibleByArgument { case write, propose }
+    enum Coding: String, CaseIterable, ExpressibleByArgument { case codable, generated }
 
     static let configuration = CommandConfiguration(
         commandName: "vote-benchmark",
@@ -15,11 +16,7 @@ struct VoteBenchmark: AsyncParsableCommand {
             votes again when it gets its answer. After a warm-up of a tenth of the time, the program prints \
             "measuring". It ends with one line of JSON, and fails if a vote was lost or counted twice.
 
-            --tuning takes the first steps of these:
-
-            1  Propose at the leader without options.
-            2  Apply commands on the node's event loop.
-            3  Encode commands by hand.
+            With --orders, each command is an order with an id, a date and three lines, and its output is a receipt.
 
             With --rate, votes arrive however slow the answers are, and each takes 1 ms to apply. The program reports \
             how many were answered in time, and how soon the latency was normal again.
@@ -37,7 +34,8 @@ struct VoteBenchmark: AsyncParsableCommand {
     @Flag(help: "Add a caller that votes every 5 ms, and report the p99 of its calls.") var lightCaller = false
     @Option(help: ArgumentHelp("First vote for other names, until a snapshot has this size.", valueName: "n"))
     var stateMegabytes = 0
-    @Option(help: ArgumentHelp("The number of tuning steps.", valueName: "n")) var tuning = 0
+    @Option(help: "Place orders instead of votes, with this coding. `generated` needs the trait Macros.")
+    var orders: Coding?
     @Option(help: ArgumentHelp("Start this many votes a second, instead of --clients.", valueName: "n")) var rate: Int?
     @Option(help: ArgumentHelp("How long each caller of --rate waits.", valueName: "s")) var timeout = 3.0
     @Option(help: "Measure the time and the memory of this step.") var step: Snapshots.Step?
@@ -50,18 +48,14 @@ struct VoteBenchmark: AsyncParsableCommand {
         guard (0...1_000_000).contains(valueSize) else {
             throw ValidationError("--value-size \(valueSize): 0 to 1000000")
         }
-        guard (0...3).contains(tuning) else { throw ValidationError("--tuning \(tuning): 0 to 3") }
         guard (1...65_532).contains(port) else { throw ValidationError("--port \(port): 1 to 65532") }
         guard (0...1000).contains(stateMegabytes) else {
             throw ValidationError("--state-megabytes \(stateMegabytes): 0 to 1000")
         }
         if let rate, !(1...100_000).contains(rate) { throw ValidationError("--rate \(rate): 1 to 100000") }
         guard (0.001...30).contains(timeout) else { throw ValidationError("--timeout \(timeout): 0.001 to 30") }
-        guard [rate != nil, step != nil, tuning > 0].count(where: { $0 }) <= 1 else {
-            throw ValidationError("--rate, --step and --tuning exclude each other; give only one")
-        }
-        if tuning > 0, spread {
-            throw ValidationError("--tuning proposes without options; omit --spread and --call")
+        guard [rate != nil, step != nil, orders != nil].count(where: { $0 }) <= 1 else {
+            throw ValidationError("--rate, --step and --orders exclude each other; give only one")
         }
     }
 
@@ -74,10 +68,15 @@ struct VoteBenchmark: AsyncParsableCommand {
                 try await Overload(nodes: nodes, leader: leader, settings: self).measure(rate: rate)
             }
         }
-        switch tuning {
-        case 0, 1: try await measure(Votes.self, in: cluster)
-        case 2: try await measure(InlineVotes.self, in: cluster)
-        default: try await measure(EncodedVotes.self, in: cluster)
+        switch orders {
+        case nil: try await measure(Votes.self, in: cluster)
+        case .codable: try await measure(Shop.self, in: cluster)
+        case .generated:
+            #if Macros
+                try await measure(GeneratedShop.self, in: cluster)
+            #else
+                throw ValidationError("--orders generated needs a build with --traits Networking,Macros")
+            #endif
         }
     }
 
