@@ -56,6 +56,15 @@
         public static var processes: Self { Self(Live.two) }
     }
 
+    private let isExhaustive = ["RAFT_TEST_TARGETS", "RAFT_COMPATIBILITY"].contains {
+        ProcessInfo.processInfo.environment[$0] != nil
+    }
+
+    /// For the arguments of a test that takes long for each.
+    public func firstUnlessExhaustive<Argument>(_ arguments: some Sequence<Argument>) -> [Argument] {
+        Array(arguments.prefix(isExhaustive ? .max : 1))
+    }
+
     extension Trait where Self == ConditionTrait {
         /// For tests of processes that take too long for every run of `swift test`.
         public static var long: Self {
@@ -64,12 +73,9 @@
                 "it takes long; `.ci/run processes` runs it")
         }
 
-        /// For tests in the targets of a plain `swift test` that try thousands of cases, and so take many seconds.
+        /// For tests that take too long for every commit, mostly because they try thousands of cases.
         public static var exhaustive: Self {
-            let variables = ProcessInfo.processInfo.environment
-            return .enabled(
-                if: variables["RAFT_TEST_TARGETS"] != nil || variables["RAFT_COMPATIBILITY"] != nil,
-                "`RAFT_TEST_TARGETS=all swift test` runs it")
+            .enabled(if: isExhaustive, "`RAFT_TEST_TARGETS=all swift test` runs it")
         }
 
         /// For tests that need loopback addresses other than 127.0.0.1.

@@ -28,7 +28,7 @@ struct CorpusTests {
     /// A debug build of ArgumentParser validates all options anew for each of them.
     @Test(
         "Every recorded command line is parsed or refused without a violation",
-        .needs(variable: "RAFT_COMPATIBILITY", from: ".ci/run interface"))
+        .needs(variable: "RAFT_COMPATIBILITY", from: ".ci/run exhaustive"))
     func commandLines() throws {
         let target = try #require(Target.all.first { $0.name == "flags" })
         for input in try Self.kept("flags") { target.run(input) }

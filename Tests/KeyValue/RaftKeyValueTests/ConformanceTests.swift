@@ -56,7 +56,8 @@ struct ConformanceTests {
         })
 
     @Test(
-        "The key-value state machine passes every check", arguments: StateMachineConformance<KeyValueMachine>.checks)
+        "The key-value state machine passes every check", .exhaustive,
+        arguments: StateMachineConformance<KeyValueMachine>.checks)
     func conforms(check: StateMachineCheck) {
         #expect(Self.conformance.violation(of: check) == nil)
     }

@@ -1,5 +1,6 @@
 import Raft
 import RaftApplication
+import TestSupport
 import Testing
 
 @testable import RaftSimulation
@@ -48,7 +49,9 @@ private func code(of call: () throws -> some Any) -> RaftError.Code? {
 
 @Suite("Writes with idempotency keys in a cluster")
 struct KeyedWriteTests {
-    @Test("A repetition gets the first reply and entry after faults, snapshots and new members", arguments: 1...3)
+    @Test(
+        "A repetition gets the first reply and entry after faults, snapshots and new members",
+        arguments: firstUnlessExhaustive(1...3))
     func faults(seed: Int) throws {
         try repeatThroughFaults(PlainOrders.self, seed: UInt64(seed))
         try repeatThroughFaults(AppliedOrders.self, seed: UInt64(seed))

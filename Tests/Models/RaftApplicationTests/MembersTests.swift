@@ -1,5 +1,6 @@
 import Raft
 import RaftApplication
+import TestSupport
 import Testing
 
 @testable import RaftSimulation
@@ -88,7 +89,7 @@ struct MembersTests {
         #expect(configuration?.isVoter(added) == !asLearner)
     }
 
-    @Test("All members can be replaced between faults", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test("All members can be replaced between faults", arguments: firstUnlessExhaustive(1...3 as ClosedRange<UInt64>))
     func replacing(seed: UInt64) throws {
         let cluster = try TestCluster(seed: seed, configure: { $0.applicationVersion = 2 }, machine: { SecondJobs() })
         for old in cluster.members {

@@ -15,7 +15,9 @@ struct MessagesBetweenActorsTests {
         return try cluster.query(Pigeon.Diary(), of: id)
     }
 
-    @Test("They arrive once and in order, through crashes and partitions", arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(
+        "They arrive once and in order, through crashes and partitions",
+        arguments: firstUnlessExhaustive(1...4 as ClosedRange<UInt64>))
     func faults(seed: UInt64) throws {
         let cluster = try TestCluster(Loft.self, seed: seed)
         var number = 0

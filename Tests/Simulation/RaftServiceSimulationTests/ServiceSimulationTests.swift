@@ -17,7 +17,7 @@ struct ServiceSimulationTests {
         #expect(try ServiceSimulation(seed: 0).run([RepeatedRestore.self]).acknowledged > 0)
     }
 
-    @Test("Without a time and a first meeting, it does not")
+    @Test("Without a time and a first meeting, it does not", .exhaustive)
     func repeatedRestoreOfLastRelease() throws {
         struct Unguarded: Episode {
             let world: ServiceWorld
@@ -28,7 +28,8 @@ struct ServiceSimulationTests {
     }
 
     @Test(
-        "No forgotten version, forgotten requiredVersion or reverted message gets into the log of a host that lacks it")
+        "No forgotten version, forgotten requiredVersion or reverted message gets into the log of a host that lacks it",
+        .exhaustive)
     func slips() throws {
         struct AllSlips: Episode {
             let world: ServiceWorld
@@ -41,7 +42,7 @@ struct ServiceSimulationTests {
         #expect(try ServiceSimulation(seed: 0).run([AllSlips.self]).acknowledged > 0)
     }
 
-    @Test("Effects are given up at every step of a rollout with a held version")
+    @Test("Effects are given up at every step of a rollout with a held version", .exhaustive)
     func heldRelease() throws {
         #expect(try ServiceSimulation(seed: 0).run([HeldRelease.self]).acknowledged > 0)
     }

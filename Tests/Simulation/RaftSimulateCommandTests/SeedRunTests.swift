@@ -63,7 +63,7 @@ struct SeedRunTests {
         #expect(seen == Set(SimulationProfile.Feature.allCases))
     }
 
-    @Test("A campaign skips the seeds that lack a required feature")
+    @Test("A campaign skips the seeds that lack a required feature", .exhaustive)
     func selection() async throws {
         let runs = (0..<300).map { SeedRun($0, events: 100) }
         let wanted = runs.filter { $0.features.isSuperset(of: [.zoneFaults, .witness]) }

@@ -201,7 +201,7 @@ struct WriteKeysTests {
     }
 
     @Test("A lifetime is rounded up, so that no key is forgotten early")
-    func lifetime() throws {
+    func roundedLifetime() throws {
         var header = try KeyHeader("a", of: nil, for: Ledger.Command())
         header.setLifetime(.milliseconds(1500))
         #expect(header.lifetimeSeconds == 2)
