@@ -25,6 +25,7 @@
             @_disfavoredOverload public func encode(to encoder: any Swift.Encoder) throws {
             \(encoding.joined(separator: "\n"))
             }
+            /// See `GeneratedCodable`.
             public init(fields: inout Raft.FieldReader) throws {
             \(reading.joined(separator: "\n"))
             }
@@ -32,7 +33,7 @@
             \(writing.joined(separator: "\n"))
             }
             private static func refuseOtherCoding(_ value: Self, _ probe: Raft.CodingProbe) throws {
-            var results = try (value.encode(to: probe), Self(from: probe))
+            var results = try (value.encode(to: probe.coder), Self(from: probe.coder))
             probe.checkType(&results)
             \(fields.compactMap(\.probe).joined(separator: "\n"))
             }

@@ -47,6 +47,10 @@ private func code(of call: () throws -> some Any) -> RaftError.Code? {
     return nil
 }
 
+private struct NoRoom: KeyRoom {
+    func hasRoom(besideKeyBytes keyBytes: Int) -> Bool { false }
+}
+
 @Suite("Writes with idempotency keys in a cluster")
 struct KeyedWriteTests {
     @Test(
@@ -132,7 +136,7 @@ struct KeyedWriteTests {
         let cluster = try TestCluster { PlainOrders() }
         func setRoom(_ hasRoom: Bool) {
             for member in cluster.guest.members.values {
-                member.programNode?.hasRoomForKeys.withLock { $0 = { _ in hasRoom } }
+                member.programNode?.keyRoom.withLock { $0 = hasRoom ? nil : NoRoom() }
             }
         }
         let count = 20

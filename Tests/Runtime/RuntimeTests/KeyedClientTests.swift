@@ -15,6 +15,10 @@ private struct Account: StateMachine, Codable {
     }
 }
 
+private struct NoRoom: KeyRoom {
+    func hasRoom(besideKeyBytes keyBytes: Int) -> Bool { false }
+}
+
 @Suite("Writes with idempotency keys over TLS", .live, .timeLimit(.minutes(20)))
 struct KeyedClientTests {
     private static let ann: NodeID = 8
@@ -83,7 +87,7 @@ struct KeyedClientTests {
     func refusals() async throws {
         try await cluster { nodes in
             _ = try await deposit(5, key: "k")
-            for node in nodes { node.hasRoomForKeys.withLock { $0 = { _ in false } } }
+            for node in nodes { node.keyRoom.withLock { $0 = NoRoom() } }
             let cases: [(key: String, reason: RaftClientError.Reason?)] = [
                 ("k", .node(.keyReused)), ("new", .noMemory), ("", nil),
             ]

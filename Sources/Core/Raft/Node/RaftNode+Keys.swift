@@ -1,3 +1,8 @@
+/// Decides whether a node has the memory for new idempotency keys.
+package protocol KeyRoom: Sendable {
+    func hasRoom(besideKeyBytes keyBytes: Int) -> Bool
+}
+
 extension RaftNode {
     /// Returns the key of a command as it enters the log.
     ///
@@ -19,8 +24,7 @@ extension RaftNode {
         if let refusal = handle.withStatus(Self.refusalOfKeys) { throw refusal }
         var key = key
         key.setLifetime(settings.keyLifetime)
-        let keyBytes = applier.sessionCounts.keyBytes
-        key.mayBeNew = hasRoomForKeys.withLock { $0(keyBytes) }
+        key.mayBeNew = keyRoom.withLock { $0 }?.hasRoom(besideKeyBytes: applier.sessionCounts.keyBytes) ?? true
         return key
     }
 

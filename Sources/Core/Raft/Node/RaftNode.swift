@@ -44,8 +44,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     package let stateWaiters = Locked<StateWaiters<Machine>?>(nil)
     /// Nil unless a service runs the node.
     package let serviceShutdown: Locked<ServiceShutdown?>
-    /// Set by the process, which measures its memory. It gets the size of the stored keys.
-    package let hasRoomForKeys: Locked<@Sendable (_ keyBytes: Int) -> Bool>
+    /// Nil unless a process measures its memory.
+    package let keyRoom: Locked<(any KeyRoom)?>
 
     /// Creates a node. It does nothing until ``start()`` is called.
     ///
@@ -111,7 +111,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         settings = configuration
         openCalls = OpenCalls()
         serviceShutdown = Locked(nil)
-        hasRoomForKeys = Locked { _ in true }
+        keyRoom = Locked(nil)
         ownGroupLimits = CommandGroup.Limits(configuration)
         forwardedGroupLimits = CommandGroup.Limits(configuration, isForwarded: true)
         hasTracer = configuration.tracer != nil
@@ -178,7 +178,7 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         writeCounter = inner.writeCounter
         readCounter = inner.readCounter
         serviceShutdown = inner.serviceShutdown
-        hasRoomForKeys = inner.hasRoomForKeys
+        keyRoom = inner.keyRoom
     }
 
     deinit {

@@ -2,7 +2,7 @@ package import Logging
 package import Raft
 
 /// Measures the memory of a node or a host whose state or keys are in memory, and logs when its `MemoryLevel` changes.
-package final class MemoryMeter: Sendable {
+package final class MemoryMeter: KeyRoom {
     /// What follows from a lack of memory, and what to do about it.
     package struct Advice: Sendable {
         let noun: String

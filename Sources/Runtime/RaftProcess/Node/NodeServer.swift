@@ -184,7 +184,7 @@ package final class NodeServer: Sendable {
             let snapshotBytes = isInMemory ? node.withStatus { $0.snapshot?.byteCount } ?? 0 : 0
             meter.measure(decodingBytes: 2 * Int(snapshotBytes))
         }
-        node.hasRoomForKeys.withLock { $0 = meter.hasRoom }
+        node.keyRoom.withLock { $0 = meter }
         return meter
     }
 

@@ -29,6 +29,7 @@ struct MemoryMeterTests {
             let store = try #require(pair.leader.server.shared.servedStore.withLock { $0 })
             try await eventually("the measurement") { store.gauges["host_memory_needed_bytes"] == Double(200 << 20) }
             #expect(store.gauges["host_memory_limit_bytes"] == Double(1 << 30))
+            #expect(pair.leader.node.keyRoom.withLock { $0 is MemoryMeter })
         }
     }
 }

@@ -11,17 +11,17 @@ final class CBORDecoder: Decoder {
     final class Whole {
         @exclusivity(unchecked) var index = CBORIndex()
         @exclusivity(unchecked) fileprivate var pool: CoderPool<CBORDecoder>
-        @exclusivity(unchecked) fileprivate var attempt = DirectAttempt()
+        fileprivate var attempt = DirectAttempt()
         /// Whether keys that the type does not have are an error. A member with an older program would otherwise apply a command
         /// without its new field, and its state would silently differ from that of the others.
-        @exclusivity(unchecked) fileprivate var isStrict = false
-        @exclusivity(unchecked) fileprivate var isLenient = false
+        fileprivate var isStrict = false
+        fileprivate var isLenient = false
         /// Whether a lenient decoder would have given another answer.
-        @exclusivity(unchecked) fileprivate var hasMetDifference = false
+        fileprivate var hasMetDifference = false
         /// The decoders that have met unknown keys. A later step of reading may still ask for them.
-        @exclusivity(unchecked) fileprivate var suspects: [CBORDecoder] = []
+        fileprivate var suspects: [CBORDecoder] = []
         /// Set while a snapshot is verified.
-        @exclusivity(unchecked) fileprivate var originals: LargeCollections?
+        fileprivate var originals: LargeCollections?
         fileprivate var refusal: DecodingError? {
             suspects.first { $0.state.unknownKeys?.isEmpty == false }?.unknownKeyError
         }
@@ -251,7 +251,8 @@ final class CBORDecoder: Decoder {
     /// Decodes this value as another type.
     private func single<Value: Decodable>(_ type: Value.Type) throws -> Value {
         let form = TypeForm(of: type)
-        // A map must pass `checkKeys`, because another type may have read it with other keys. A scalar has no place.
+        // A map must pass `checkKeys`, because another type may have read it with other keys. An integer may be an element
+        // of bytes, and a null may stand for a missing key, so the index need not have them.
         switch token {
         case .text, .bytes, .list, .double:
             guard whole.attempts(form.direct, token, place: place) else { break }

@@ -5,10 +5,10 @@ final class CBOREncoder: Encoder {
     /// What all encoders of a value share.
     final class Whole {
         @exclusivity(unchecked) var draft: CBORDraft
-        @exclusivity(unchecked) fileprivate var attempt = DirectAttempt()
+        fileprivate var attempt = DirectAttempt()
         /// The size of the draft at which the attempt gives up.
-        @exclusivity(unchecked) fileprivate var fieldLimit = 0
-        @exclusivity(unchecked) fileprivate var pool: CoderPool<CBOREncoder>
+        fileprivate var fieldLimit = 0
+        fileprivate var pool: CoderPool<CBOREncoder>
         /// Set while a snapshot is made.
         fileprivate let originals: LargeCollections?
         /// Set while a snapshot of objects is made.

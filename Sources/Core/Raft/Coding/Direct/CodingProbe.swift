@@ -4,7 +4,7 @@
     /// The macro writes calls that never run. Each can resolve to one of our overloads, which returns ``Usual``. A program's own
     /// implementation is a better match, or an equal one, and then the code does not compile.
     @_documentation(visibility: internal)
-    public struct CodingProbe: Encoder, Decoder {
+    public struct CodingProbe {
         /// The result of our overloads. It also stands for a scalar, whose overloads in the standard library would win.
         public struct Usual: Codable {}
         /// Selects our overloads of the containers.
@@ -18,6 +18,8 @@
         /// A probe cannot exist.
         private let nothing: Never
 
+        /// An encoder and a decoder.
+        public var coder: any ProbingCoder { switch nothing {} }
         /// A key.
         public var key: Key { switch nothing {} }
         /// A container.
@@ -40,39 +42,28 @@
         /// Accepts the results of our overloads.
         public func checkField(_: inout (Usual, Usual, Usual, Usual)) {}
         /// Refuses all others.
-        @available(
-            *, unavailable,
-            message:
-                "an extension of the keyed containers changes how a field is coded; remove @GeneratedCoding from this type"
-        )
+        @available(*, unavailable, message: "an overload changes how a field is coded; remove @GeneratedCoding")
         public func checkField<Results>(_: inout Results) {}
 
         /// Accepts the results of our overloads.
         public func checkType<Value>(_: inout (Usual, Value?)) {}
         /// Refuses all others.
-        @available(
-            *, unavailable, message: "this type inherits its coding from a protocol; remove @GeneratedCoding from it"
-        )
+        @available(*, unavailable, message: "this type inherits its coding; remove @GeneratedCoding")
         public func checkType<Results>(_: inout Results) {}
-
-        public var codingPath: [any CodingKey] { switch nothing {} }
-        public var userInfo: [CodingUserInfoKey: Any] { switch nothing {} }
-        public func container<Keys>(keyedBy _: Keys.Type) -> KeyedEncodingContainer<Keys> { switch nothing {} }
-        public func container<Keys>(keyedBy _: Keys.Type) -> KeyedDecodingContainer<Keys> { switch nothing {} }
-        public func unkeyedContainer() -> any UnkeyedEncodingContainer { switch nothing {} }
-        public func unkeyedContainer() -> any UnkeyedDecodingContainer { switch nothing {} }
-        public func singleValueContainer() -> any SingleValueEncodingContainer { switch nothing {} }
-        public func singleValueContainer() -> any SingleValueDecodingContainer { switch nothing {} }
     }
+
+    /// Selects our overloads of `encode(to:)` and `init(from:)`. Nothing conforms to it.
+    @_documentation(visibility: internal)
+    public protocol ProbingCoder: Encoder, Decoder {}
 
     // The optional makes these worse matches than an inherited implementation, but better ones than the macro's, which is
     // disfavored.
     @_documentation(visibility: internal)
     extension GeneratedCodable {
         /// See ``CodingProbe``.
-        public func encode(to _: CodingProbe?) throws -> CodingProbe.Usual { .init() }
+        public func encode(to _: (any ProbingCoder)?) throws -> CodingProbe.Usual { .init() }
         /// See ``CodingProbe``.
-        public init?(from _: CodingProbe?) throws { nil }
+        public init?(from _: (any ProbingCoder)?) throws { nil }
     }
 
     @_documentation(visibility: internal)

@@ -92,7 +92,7 @@ package final class SafetyChecker: @unchecked Sendable {
     /// I15: the first incarnation of each node that another node has heard.
     @exclusivity(unchecked) var incarnations = NodeTable<Incarnation>()
     @exclusivity(unchecked) var met: Set<NodePair> = []
-    @exclusivity(unchecked) var withoutMemory: Set<NodeID> = []
+    var withoutMemory: Set<NodeID> = []
     /// The logs of lost disks. What they held was acknowledged correctly, and counted.
     package var lost = NodeTable<Mirror>()
     /// I22: the settings with the limits to check.
