@@ -22,7 +22,9 @@ struct BankTests {
         bank.expectNoLoss()
     }
 
-    @Test("A group continues from its last host with all that this one had, and the lost hosts join it again")
+    @Test(
+        "A group continues from its last host with all that this one had, and the lost hosts join it again", .exhaustive
+    )
     func recovering() async throws {
         let bank = try await Bank()
         for id in 1...3 { try bank.start(id) }
@@ -49,7 +51,8 @@ struct BankTests {
         bank.expectNoLoss()
     }
 
-    @Test("Old hosts that return give way to a recovered group, and of two recovered groups one can be kept")
+    @Test(
+        "Old hosts that return give way to a recovered group, and of two recovered groups one can be kept", .exhaustive)
     func returning() async throws {
         let bank = try await Bank()
         for id in 1...3 { try bank.start(id) }
@@ -80,7 +83,7 @@ struct BankTests {
         try await bank.until("group list -o json", prints: /"accounts-1","leader":\d,"voters":\[1,3\]/)
     }
 
-    @Test("With raft alone an operator lists, moves, drains, saves and deletes, and repairs a lost disk")
+    @Test("With raft alone an operator lists, moves, drains, saves and deletes, and repairs a lost disk", .exhaustive)
     func operating() async throws {
         let bank = try await Bank()
         for id in 1...4 { try bank.start(id) }

@@ -18,7 +18,9 @@ struct RecordedDataTests {
         var recordings: [Recording] = []
         for data in RecordedData.allCases {
             let folders = data.firstRelease.map { first in releases.drop { $0 != first } } ?? releases.suffix(1)
-            recordings += folders.map { Recording(data: data, folder: $0) }
+            // The oldest one passes every migration.
+            let chosen = firstUnlessExhaustive(folders.dropLast()) + folders.suffix(1)
+            recordings += chosen.map { Recording(data: data, folder: $0) }
         }
         // 0.8.0 is the last release that could be held at cluster version 1, and at format 3 of a host's directory.
         return recordings + [.application, .hosts, .work].map { Recording(data: $0, folder: "0.8.0/held") }

@@ -86,7 +86,9 @@ struct ActorProgramTests {
         }
     }
 
-    @Test("Hosts from bundles need the flags of their first start only once, also if it is interrupted", .long)
+    @Test(
+        "Hosts from bundles need the flags of their first start only once, also if it is interrupted", .exhaustive,
+        .long)
     func bundles() async throws {
         struct Bundle: Decodable {
             let settings: [String: String]
@@ -160,7 +162,9 @@ struct ActorProgramTests {
         }
     }
 
-    @Test("A damaged host rejoins once no group needs it; version, backup and retirement take one command each", .long)
+    @Test(
+        "A damaged host rejoins once no group needs it; version, backup and retirement take one command each",
+        .exhaustive, .long)
     func operations() async throws {
         let service = try DevService("CounterExample")
         let ports = try Ports.forTest(4)

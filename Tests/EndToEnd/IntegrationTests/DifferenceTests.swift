@@ -159,7 +159,8 @@ struct DifferenceTests {
     }
 
     @Test(
-        "If no voter matches, the status names the way on, and one command accepts a state", arguments: [false, true])
+        "If no voter matches, the status names the way on, and one command accepts a state", .exhaustive,
+        arguments: [false, true])
     func accept(areHosts: Bool) async throws {
         let cluster = try DiceCluster(areHosts: areHosts)
         try await cluster.startAll(faces: [4, 4, 4])

@@ -6,7 +6,9 @@ import Testing
 
 @Suite("A cluster of processes moves to a listener for members", .long, .processes, .timeLimit(.minutes(20)))
 struct ListenerMoveTests {
-    @Test("Every node serves or redirects after each step of the manual, and limited roles do only their jobs")
+    @Test(
+        "Every node serves or redirects after each step of the manual, and limited roles do only their jobs",
+        .exhaustive)
     func move() async throws {
         let cluster = try await ServedCluster(3)
         try await cluster.bootstrap([1, 2, 3])

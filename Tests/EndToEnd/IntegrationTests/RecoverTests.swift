@@ -178,7 +178,9 @@ struct RecoverTests {
         #expect(try old.isSubset(of: backups()))
     }
 
-    @Test("Commands use the generation that has superseded the other, and refuse to choose", arguments: [true, false])
+    @Test(
+        "Commands use the generation that has superseded the other, and refuse to choose", .exhaustive,
+        arguments: [true, false])
     func twoGenerations(supersedes: Bool) async throws {
         let cluster = try await ServedCluster(2)
         try await cluster.bootstrap([1])

@@ -17,7 +17,8 @@ struct RejoinTests {
         }
     }
 
-    @Test("A member rejoins after a lost vote, a lost identity and an old copy, and then reaches its limit")
+    @Test(
+        "A member rejoins after a lost vote, a lost identity and an old copy, and then reaches its limit", .exhaustive)
     func rejoins() async throws {
         let (cluster, files) = (try await ServedCluster(3), FileManager.default)
         let data = cluster.file("data-3")

@@ -6,7 +6,9 @@ import Testing
 /// Every ``RevocationWay``, at every ``Entrance`` of a member with every history.
 @Suite("A revoked key is refused everywhere, and its twin is admitted", .serialized)
 struct RevocationTableTests {
-    @Test("Whatever has happened to the member", .long, .processes, arguments: ["raft", "CounterExample"])
+    @Test(
+        "Whatever has happened to the member", .long, .processes,
+        arguments: firstUnlessExhaustive(["raft", "CounterExample"]))
     func table(program: String) async throws {
         let table = try await RevocationTable(program)
         let cluster = table.cluster
