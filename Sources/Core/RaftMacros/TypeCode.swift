@@ -15,21 +15,23 @@
     }
 
     extension TypeCode {
+        /// A member is never more visible than its type, so this suits every type.
+        private var access: String { "public" }
+
         func `extension`(of type: String) -> String {
             """
             extension \(type): Raft.GeneratedCodable {
             \(keyLists.compactMap(\.declaration).joined(separator: "\n"))
-            @_disfavoredOverload public init(from decoder: any Swift.Decoder) throws {
+            @_disfavoredOverload \(access) init(from decoder: any Swift.Decoder) throws {
             \(decoding.joined(separator: "\n"))
             }
-            @_disfavoredOverload public func encode(to encoder: any Swift.Encoder) throws {
+            @_disfavoredOverload \(access) func encode(to encoder: any Swift.Encoder) throws {
             \(encoding.joined(separator: "\n"))
             }
-            /// See `GeneratedCodable`.
-            public init(fields: inout Raft.FieldReader) throws {
+            \(access) init(fields: inout Raft.FieldReader) throws {
             \(reading.joined(separator: "\n"))
             }
-            public func write(fields: inout Raft.FieldWriter) throws {
+            \(access) func write(fields: inout Raft.FieldWriter) throws {
             \(writing.joined(separator: "\n"))
             }
             private static func refuseOtherCoding(_ value: Self, _ probe: Raft.CodingProbe) throws {
