@@ -1,5 +1,5 @@
 #if Macros
-    /// Makes a `Codable` struct or enum several times faster to encode and decode. It needs the trait `Macros`.
+    /// Makes a `Codable` struct or enum faster to encode and decode. It needs the trait `Macros`.
     ///
     /// ```swift
     /// @GeneratedCoding struct Line: Codable { var product: String, quantity: Int }
