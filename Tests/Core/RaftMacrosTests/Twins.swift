@@ -84,7 +84,8 @@
             case declare(value: Declared, note: String? = nil)
             case wide(Wide, _ other: Nothing, third: Double)
             indirect case all([Command])
-            case stop, `repeat`(Int?)
+            case stop
+            case `repeat`(Int?)
         }
 
         @GeneratedCoding struct State: Codable {
@@ -174,7 +175,8 @@
             case declare(value: Declared, note: String? = nil)
             case wide(Wide, _ other: Nothing, third: Double)
             indirect case all([Command])
-            case stop, `repeat`(Int?)
+            case stop
+            case `repeat`(Int?)
         }
 
         struct State: Codable {
