@@ -53,10 +53,12 @@ final class CBORDecoder: Decoder {
         fileprivate func value<Value: Decodable>(at place: Int, in form: DirectForm, or conformance: () throws -> Value)
             throws -> Value
         {
-            let (suspectCount, hadMetDifference) = (suspects.count, hasMetDifference)
-            do { return try FieldReader.read(at: place, in: form, of: self) } catch {}
-            suspects.removeLast(suspects.count - suspectCount)
-            hasMetDifference = hadMetDifference
+            let suspectCount = suspects.count
+            let hadMetDifference = hasMetDifference
+            do { return try FieldReader.read(at: place, in: form, of: self) } catch {
+                suspects.removeLast(suspects.count - suspectCount)
+                hasMetDifference = hadMetDifference
+            }
             attempt.failureCount += 1
             defer { attempt.failureCount -= 1 }
             return try conformance()

@@ -284,7 +284,7 @@ struct CBORDraft: ~Copyable {
         pieces.removeAll(from: mark.byteCount)
         members.removeAll(from: mark.memberCount)
         // The numbers of the removed members will be used again.
-        if keyIndexes != nil { keyIndexes = keyIndexes?.filter { $0.key < mark.memberCount } }
+        keyIndexes = keyIndexes?.filter { $0.key < mark.memberCount }
     }
 
     /// Lends the pieces to a ``FieldWriter``, or takes them back.

@@ -385,7 +385,7 @@ final class CBOREncoder: Encoder {
         let form = TypeForm(of: Value.self)
         let failureCount = whole.attempt.failureCount
         defer { whole.attempt.failureCount = failureCount }
-        if let bytes = whole.attempt(value, in: form.direct, depth: depth) { return .scalar(bytes) }
+        if let bytes = whole.writeDirectly(value, in: form.direct, depth: depth) { return .scalar(bytes) }
         let usedCount = whole.pool.usedCount
         let encoder = whole.encoder(in: outer, at: step, depth: depth)
         if !form.isPlainData { whole.objects?.note(value, in: encoder.fieldName) }
@@ -444,7 +444,7 @@ extension CBOREncoder.Whole {
 
     /// Returns the place of the value's final bytes in the draft; nil if it needs an encoder.
     @inline(__always)
-    fileprivate func attempt(_ value: some Encodable, in form: DirectForm, depth: Int) -> Range<Int>? {
+    fileprivate func writeDirectly(_ value: some Encodable, in form: DirectForm, depth: Int) -> Range<Int>? {
         guard form.exists, attempt.isWorthwhile, json == nil else { return nil }
         let mark = draft.mark
         do { return try FieldWriter.write(value, in: form, depth: depth, to: self) } catch {

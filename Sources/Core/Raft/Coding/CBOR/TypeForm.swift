@@ -59,18 +59,16 @@ struct TypeForm {
         // Outside the lock, because a collection asks for the form of its elements.
         let isPlainData = TypeShape.isPlainData(type)
         let direct = isPlainData ? DirectForm(of: type) : .none
-        let new = UnsafeMutablePointer<Record>.allocate(capacity: 1)
-        new.initialize(
-            to: Record(
-                type: id, coding: coding(of: type, direct), isPlainData: isPlainData, direct: direct,
-                collection: type as? any LargeCollection.Type))
+        let collection = type as? any LargeCollection.Type
+        let record = Record(
+            type: id, coding: coding(of: type, direct), isPlainData: isPlainData, direct: direct, collection: collection
+        )
         return records.withLock { records in
-            guard let known = records[id] else {
-                records[id] = UnsafePointer(new)
-                return UnsafePointer(new)
-            }
-            new.deinitialize(count: 1).deallocate()
-            return known
+            if let known = records[id] { return known }
+            let stored = UnsafeMutablePointer<Record>.allocate(capacity: 1)
+            stored.initialize(to: record)
+            records[id] = UnsafePointer(stored)
+            return UnsafePointer(stored)
         }
     }
 

@@ -133,11 +133,13 @@ public struct FieldWriter: ~Copyable {
         switch form {
         case .standard(let type): try standard(type, &self)
         case .generated(let type):
-            let (outerFields, outerDepth) = (fields, depth)
+            let outerFields = fields
+            let outerDepth = depth
             try beginFields()
             try generated(type, &self)
             endFields()
-            (fields, depth) = (outerFields, outerDepth)
+            fields = outerFields
+            depth = outerDepth
         case .uuid: FoundationTypes.write(unsafeBitCast(value, to: FoundationTypes.UUIDBytes.self), into: &bytes)
         case .date: try unsafeBitCast(value, to: Double.self).write(to: &self)
         case .data:

@@ -11,7 +11,8 @@ enum FoundationTypes {
         func size<Value>(of _: Value.Type) -> Int { MemoryLayout<Value>.size }
         switch _typeName(type) {
         case "Foundation.Data", "FoundationEssentials.Data":
-            return (type as? any RangeReplaceableCollection<UInt8>.Type).map { .data($0) } ?? .none
+            guard let collection = type as? any RangeReplaceableCollection<UInt8>.Type else { return .none }
+            return .data(collection)
         case "Foundation.Date", "FoundationEssentials.Date":
             return size(of: type) == MemoryLayout<Double>.size ? .date : .none
         case "Foundation.UUID", "FoundationEssentials.UUID":
@@ -43,7 +44,8 @@ enum FoundationTypes {
     /// Nil unless the text has the form of RFC 9562, in either case.
     static func uuid(from text: UnsafeBufferPointer<UInt8>) -> UUIDBytes? {
         guard text.count == uuidLength else { return nil }
-        var (high, low): (UInt64, UInt64) = (0, 0)
+        var high: UInt64 = 0
+        var low: UInt64 = 0
         for place in 0..<uuidLength {
             let character = text[place]
             if isHyphen(at: place) {
