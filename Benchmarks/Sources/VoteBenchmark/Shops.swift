@@ -50,7 +50,7 @@ struct Shop: VoteCounter, Codable {
 }
 
 #if Macros
-    /// ``Shop``, with generated coding.
+    /// ``Shop``, with generated coding. It repeats that code, because a generic shop would cost more than a reader's.
     struct GeneratedShop: VoteCounter, Codable {
         @GeneratedCoding struct Line: Codable {
             var product: String
