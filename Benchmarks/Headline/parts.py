@@ -119,6 +119,8 @@ VOTE_LOADS = {
     "once": {"vote-benchmark": "--clients 1024 --spread", "dragonboat": "--clients 1024 --sessions", "hashicorp": "--clients 1024"},
     "propose": {"vote-benchmark": "--clients 1024 --call propose", "dragonboat": "--clients 1024", "hashicorp": "--clients 1024"},
     "alone": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 1"),
+    # The VerifyLeader of hashicorp/raft also counts the answer to a heartbeat that was sent before the call.
+    "query": {"vote-benchmark": "--clients 1 --call query", "dragonboat": "--clients 1 --queries"},
     "large": dict.fromkeys(["vote-benchmark", "dragonboat", "hashicorp"], "--clients 64 --value-size 65536"),
     "untuned": {"vote-benchmark": "--clients 1024", "dragonboat": "--clients 1024 --sessions", "hashicorp": "--clients 1024"},
     "orders": {"vote-benchmark": "--clients 1024 --orders codable", **PEER_ORDERS},

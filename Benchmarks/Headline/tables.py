@@ -49,9 +49,7 @@ def table(head: list[str], rows: list[list[str]]) -> str:
 def fastest_peer(library: Figures, load: str) -> str | None:
     """The name of the peer with the highest median rate under this load."""
     peers: dict[str, Figures] = library["peers"]
-    if not peers:
-        return None
-    return max(peers, key=lambda name: median(peers[name][load]))
+    return max((name for name in peers if load in peers[name]), key=lambda name: median(peers[name][load]), default=None)
 
 
 def library_table(library: Figures) -> str:
@@ -67,6 +65,7 @@ def library_table(library: Figures) -> str:
             ("writes/s, 1,024 callers at the leader, applied once", "untuned", "untuned"),
             ("writes/s, 1,024 callers at the leader, without sessions", "propose", "propose"),
             ("writes/s, one caller", "alone", "alone"),
+            ("linearizable reads/s, one caller", "query", "query"),
             ("writes/s, 64 callers with commands of 64 KiB", "large", "large"),
             ("orders/s, 1,024 callers at the leader, `Codable`", "orders", "orders"),
             ("the same with `@GeneratedCoding`", "generated", "generated"),
@@ -78,9 +77,10 @@ def library_table(library: Figures) -> str:
         # The counts need tools that a machine may lack.
         if figure not in ours:
             continue
-        cells = [title, cell(ours[figure]), *(cell(peer[figure]) for peer in peers.values())]
-        if fastest := fastest_peer(library, load):
-            cells.append(ratio(ours[figure], peers[fastest][figure]))
+        cells = [title, cell(ours[figure]), *(cell(peer[figure]) if figure in peer else "" for peer in peers.values())]
+        if peers:
+            fastest = fastest_peer(library, load)
+            cells.append(ratio(ours[figure], peers[fastest][figure]) if fastest else "")
         rows.append(cells)
     return table(head, rows)
 

@@ -30,6 +30,7 @@ var (
 	logs   = flag.Uint64("logs", 1, "the number of logs on each node: 1, 2, 4, 8, or 16 (dragonboat's default)")
 
 	usesSessions = flag.Bool("sessions", false, "give each caller a session, so that a repeated write is applied once")
+	queries      = flag.Bool("queries", false, "let the callers of --votes make linearizable reads instead")
 )
 
 // A shard evicts its least recently used session beyond this number. dragonboat does not export it.
@@ -102,6 +103,14 @@ func main() {
 			session.ProposalCompleted()
 		}
 		return err
+	}
+	if *queries {
+		result, _ := measure(func(int) error {
+			readTotal(nodes, shards)
+			return nil
+		})
+		result.print()
+		return
 	}
 	if *votes {
 		measureVotes(propose, func() int { return readTotal(nodes, shards) })

@@ -46,7 +46,9 @@ struct Load<Counter: VoteCounter> {
 
         let counted = try await leader.read { $0.counts.values.reduce(0, +) }
         let acknowledged = earlierCount + count + times.count
-        guard counted == acknowledged else { throw WrongCount(acknowledged: acknowledged, counted: counted) }
+        guard counted == acknowledged || settings.call == .query else {
+            throw WrongCount(acknowledged: acknowledged, counted: counted)
+        }
         let report = Report(
             commandsPerSecond: Double(count) / seconds, count: count, cpuMicroseconds: time / Double(count),
             lightP99Milliseconds: times.isEmpty ? nil : times[times.count * 99 / 100] / .milliseconds(1))
@@ -101,11 +103,11 @@ struct Load<Counter: VoteCounter> {
 
     @inline(__always)
     private func cast(_ vote: Counter.Command, at node: RaftNode<Counter>) async throws {
-        if settings.call == .write {
-            try await node.write(vote)
-        } else {
-            let options = ProposalOptions(timeout: .seconds(5), forwarding: .toLeader())
-            _ = try await node.propose(vote, options: options)
+        switch settings.call {
+        case .write: try await node.write(vote)
+        case .propose:
+            _ = try await node.propose(vote, options: ProposalOptions(timeout: .seconds(5), forwarding: .toLeader()))
+        case .query: _ = try await node.query { $0.counts.count }
         }
     }
 

@@ -99,6 +99,7 @@ final class Overload: Sendable {
         switch settings.call {
         case .write: try await node.write(vote, timeout: timeout)
         case .propose: _ = try await node.propose(vote, options: .init(timeout: timeout, forwarding: .toLeader()))
+        case .query: _ = try await node.query(timeout: timeout) { $0.counts.count }
         }
     }
 }

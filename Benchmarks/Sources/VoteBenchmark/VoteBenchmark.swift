@@ -5,7 +5,7 @@ internal import RaftNodes
 /// The program `vote-benchmark`. It has the options and the output of the programs in the folder `Peers`.
 @main
 struct VoteBenchmark: AsyncParsableCommand {
-    enum Call: String, CaseIterable, ExpressibleByArgument { case write, propose }
+    enum Call: String, CaseIterable, ExpressibleByArgument { case write, propose, query }
     enum Coding: String, CaseIterable, ExpressibleByArgument { case codable, generated }
 
     static let configuration = CommandConfiguration(
@@ -29,7 +29,7 @@ struct VoteBenchmark: AsyncParsableCommand {
     @Option(help: ArgumentHelp("The duration of the measurement.", valueName: "s")) var seconds = 3.0
     @Option(help: ArgumentHelp("The size of each vote's note.", valueName: "bytes")) var valueSize = 16
     @Flag(help: "Put a third of the callers at each node, instead of all at the leader.") var spread = false
-    @Option(help: "How callers vote: `write`, or `propose` with a timeout and forwarding.")
+    @Option(help: "How callers vote: `write`, or `propose` with a timeout and forwarding. With `query` they only read.")
     var call = Call.write
     @Flag(help: "Add a caller that votes every 5 ms, and report the p99 of its calls.") var lightCaller = false
     @Option(help: ArgumentHelp("First vote for other names, until a snapshot has this size.", valueName: "n"))

@@ -45,6 +45,7 @@ struct LeaderRules: RoleRules {
     /// When to tell some peer what is committed; see ``tellCommitted(_:_:)``.
     var nextNotice: Instant?
     var streak = WriteStreak()
+    var readStreak = ReadStreak()
     /// When to check next for client sessions that have expired.
     private var nextSessionSweep: Instant = .zero
 
@@ -128,8 +129,8 @@ struct LeaderRules: RoleRules {
 
     func deadline(_ state: borrowing NodeState) -> Instant? {
         if state.isResting { return nil }
-        let next = earliest(
-            earliest(nextHeartbeat, earliest(nextAppend, nextNotice)), mayConfirmReads ? reads.nextRoundAt : nil)
+        let nextForReads = mayConfirmReads ? earliest(reads.nextRoundAt, readStreak.asksAllAt) : nil
+        let next = earliest(earliest(nextHeartbeat, earliest(nextAppend, nextNotice)), nextForReads)
         let ending = earliest(transfer?.deadline, membershipWork.stepDownDeadline)
         return earliest(next, state.holdsProposals ? earliest(ending, admission.held.nextExpiry) : ending)
     }

@@ -75,6 +75,7 @@ extension LeaderRules {
     mutating func beginHeartbeatRound(_ state: borrowing NodeState) {
         reads.nextRound()
         noteRound(state)
+        readStreak.forgetQuickest()
         if evidence == nil, state.commitIndex >= openingIndex {
             evidence = Evidence(round: reads.round, commitIndex: state.commitIndex)
             for at in progress.indices { progress[at].marks.beginEvidence() }
@@ -176,13 +177,36 @@ extension LeaderRules {
             if reads.beginReadRound(commitIndex: state.commitIndex, spacing: spacing, now: state.now) {
                 if isUnderWay { state.settings.reached(.readRoundsOverlapped) }
                 noteRound(state)
-                broadcastHeartbeat(state, &effects)
+                sendReadRound(toAll: spacing != nil, state, &effects)
             }
             let round = confirmedRound(configuration, state)
-            guard let (readers, index) = reads.confirm(round: round) else { return }
+            guard let (readers, index) = reads.confirm(round: round) else { break }
+            let progress = progress
+            readStreak.noteConfirmed(
+                by: Self.quorum(in: progress, thatConfirmed: round, configuration, me: state.me), now: state.now)
             if readers.count > 1 { state.settings.reached(.readsSharedRound) }
             serve(readers, at: index, &state, &effects)
         }
+        if readStreak.losesPatience(now: state.now) { broadcastHeartbeat(state, &effects) }
+    }
+
+    private mutating func sendReadRound(toAll: Bool, _ state: borrowing NodeState, _ effects: inout Effects) {
+        guard !toAll, let peers = readStreak.beginRound(now: state.now) else {
+            return broadcastHeartbeat(state, &effects)
+        }
+        for at in progress.indices where peers.contains(progress[at].peer) { sendHeartbeat(at, state, &effects) }
+    }
+
+    /// Returns as many of the voters that have confirmed a round as a quorum needs.
+    private static func quorum(
+        in progress: [Progress], thatConfirmed round: UInt64, _ configuration: ClusterConfiguration, me: NodeID
+    ) -> [NodeID] {
+        var peers: [NodeID] = []
+        for at in progress.indices where progress[at].marks.confirmedRound >= round {
+            if VoterQuorum(configuration).isReached(where: { $0 == me || peers.contains($0) }) { break }
+            if configuration.isVoter(progress[at].peer) { peers.append(progress[at].peer) }
+        }
+        return peers
     }
 
     /// With distant voters, rounds for reads overlap: a read need not wait until the one before it is confirmed. Nil if
@@ -220,6 +244,7 @@ extension LeaderRules {
     /// Ends all waiting reads, because this node no longer leads. Answers peers, and returns this node's own callers.
     mutating func giveUpReads(_ state: inout NodeState, _ effects: inout Effects) -> [PendingCall] {
         var calls: [PendingCall] = []
+        readStreak = ReadStreak()
         for reader in reads.takeAll() {
             switch reader {
             case .caller(let call): calls.append(call)
