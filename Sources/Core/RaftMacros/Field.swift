@@ -28,19 +28,33 @@
             "let \(name) = Raft.typeOfField { (value: Self) in \(getter) }"
         }
 
-        /// A scalar gets the very call that the compiler would write, so that a program's overloads for it still apply.
-        private var methodSuffix: String { scalar.map { $0.isOptional ? "IfPresent" : "" } ?? "Field" }
-
         /// Declares the constant `variable` with the decoded value.
         func decoding(_ variable: String, from container: String, _ keys: KeyList) -> String {
-            let (before, type) =
-                scalar.map { ("", "\($0.name).self") } ?? (typeConstant("\(variable)Type"), "\(variable)Type")
-            return
-                "\(before)\nlet \(variable) = try \(container).decode\(methodSuffix)(\(type), forKey: \(keys.key(name)))"
+            func call(_ type: String, isOptional: Bool) -> String {
+                "try \(container).decode\(isOptional ? "IfPresent" : "")(\(type), forKey: \(keys.key(name)))"
+            }
+            if let scalar { return "let \(variable) = \(call("\(scalar.name).self", isOptional: scalar.isOptional))" }
+            return """
+                \(typeConstant("\(variable)Type"))
+                let \(variable) = try Raft.decodeField(\(variable)Type, \(choice(of: call)))
+                """
         }
 
         func encoding(_ value: String, into container: String, _ keys: KeyList) -> String {
-            "try \(container).encode\(methodSuffix)(\(value), forKey: \(keys.key(name)))"
+            func call(_ value: String, isOptional: Bool) -> String {
+                "try \(container).encode\(isOptional ? "IfPresent" : "")(\(value), forKey: \(keys.key(name)))"
+            }
+            if let scalar { return call(value, isOptional: scalar.isOptional) }
+            return """
+                do {
+                \(typeConstant("fieldType"))
+                try Raft.encodeField(fieldType, \(value), \(choice(of: call)))
+                }
+                """
+        }
+
+        private func choice(of call: (String, _ isOptional: Bool) -> String) -> String {
+            "required: { \(call("$0", false)) }, optional: { \(call("$0", true)) }"
         }
 
         /// Declares the constant `variable` with the value that is read.
@@ -53,6 +67,21 @@
 
         func writing(_ value: String, _ keys: KeyList) -> String {
             "try fields.write(\(value), \(keys.key(name)).stringValue)"
+        }
+
+        /// See `ScalarProbe`. The source does not show every scalar, so each field has these calls.
+        var scalarProbe: String {
+            """
+            do {
+            \(typeConstant("fieldType"))
+            let field = probe.value(of: fieldType)
+            _ = try? probe.encoding.encode(field, forKey: .field)
+            _ = try? probe.encoding.encodeIfPresent(Swift.Optional.some(field), forKey: .field)
+            _ = try? probe.decoding.decode(Swift.type(of: field), forKey: .field)
+            _ = try? probe.decoding.decodeIfPresent(Swift.type(of: field), forKey: .field)
+            probe.checkCalls(for: field)
+            }
+            """
         }
 
         /// See `CodingProbe`.

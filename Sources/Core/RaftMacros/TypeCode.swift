@@ -34,6 +34,11 @@
             \(access) func write(fields: inout Raft.FieldWriter) throws {
             \(writing.joined(separator: "\n"))
             }
+            \(access) static var hasOverloadedField: Swift.Bool {
+            let probe = Raft.ScalarProbe()
+            \(fields.map(\.scalarProbe).joined(separator: "\n"))
+            return probe.hasFoundOverload
+            }
             private static func refuseOtherCoding(_ value: Self, _ probe: Raft.CodingProbe) throws {
             var results = try (value.encode(to: probe.coder), Self(from: probe.coder))
             probe.checkType(&results)

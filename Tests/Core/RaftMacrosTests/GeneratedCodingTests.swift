@@ -107,6 +107,7 @@
 
     /// Counts the calls of its `Codable` conformance, which follow each failure of generated coding within it.
     private struct CallCounter: GeneratedCodable {
+        static let hasOverloadedField = false
         static let count = Locked(0)
 
         private var box: Marked.Box<Marked.Command>

@@ -88,7 +88,10 @@
 
     /// A type for which the standard library's containers have overloads.
     @_documentation(visibility: internal)
-    public protocol ScalarField {}
+    public protocol ScalarField {
+        /// Any value.
+        init()
+    }
 
     extension Bool: ScalarField {}
     extension String: ScalarField {}

@@ -12,7 +12,7 @@ enum DirectForm {
         if let standard = type as? any StandardValue.Type {
             self = standard.hasDirectContents ? .standard(standard) : .none
         } else if let generated = type as? any GeneratedCodable.Type {
-            self = .generated(generated)
+            self = generated.hasOverloadedField ? .none : .generated(generated)
         } else {
             self = FoundationTypes.form(of: type)
         }

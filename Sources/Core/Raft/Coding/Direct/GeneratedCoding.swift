@@ -19,29 +19,29 @@
     @_documentation(visibility: internal)
     public func typeOfField<Owner, Value>(_: (Owner) -> Value) -> Value.Type { Value.self }
 
+    // The calls of the containers stand in the program's code, where its overloads apply as in a synthesized conformance.
+
+    /// Decodes a field.
+    @_documentation(visibility: internal) @_disfavoredOverload
+    public func decodeField<Value>(
+        _ type: Value.Type, required: (Value.Type) throws -> Value, optional _: (Value.Type) throws -> Value?
+    ) throws -> Value { try required(type) }
+
+    /// Decodes an optional field.
     @_documentation(visibility: internal)
-    extension KeyedDecodingContainer {
-        /// Decodes a field as a synthesized conformance does.
-        public func decodeField<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
-            try decode(type, forKey: key)
-        }
+    public func decodeField<Value>(
+        _: Value?.Type, required _: (Value.Type) throws -> Value, optional: (Value.Type) throws -> Value?
+    ) throws -> Value? { try optional(Value.self) }
 
-        /// Decodes an optional field as a synthesized conformance does.
-        public func decodeField<Value: Decodable>(_: Value?.Type, forKey key: Key) throws -> Value? {
-            try decodeIfPresent(Value.self, forKey: key)
-        }
-    }
+    /// Encodes a field.
+    @_documentation(visibility: internal) @_disfavoredOverload
+    public func encodeField<Value>(
+        _: Value.Type, _ value: Value, required: (Value) throws -> Void, optional _: (Value?) throws -> Void
+    ) throws { try required(value) }
 
+    /// Encodes an optional field.
     @_documentation(visibility: internal)
-    extension KeyedEncodingContainer {
-        /// Encodes a field as a synthesized conformance does.
-        public mutating func encodeField<Value: Encodable>(_ value: Value, forKey key: Key) throws {
-            try encode(value, forKey: key)
-        }
-
-        /// Encodes an optional field as a synthesized conformance does.
-        public mutating func encodeField<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
-            try encodeIfPresent(value, forKey: key)
-        }
-    }
+    public func encodeField<Value>(
+        _: Value?.Type, _ value: Value?, required _: (Value) throws -> Void, optional: (Value?) throws -> Void
+    ) throws { try optional(value) }
 #endif
