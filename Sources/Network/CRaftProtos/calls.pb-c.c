@@ -2286,7 +2286,7 @@ const ProtobufCMessageDescriptor raft__client__v1__ask_response__descriptor =
   (ProtobufCMessageInit) raft__client__v1__ask_response__init,
   NULL,NULL,NULL    /* reserved[123] */
 };
-static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__field_descriptors[3] =
+static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__field_descriptors[4] =
 {
   {
     "commands",
@@ -2324,16 +2324,29 @@ static const ProtobufCFieldDescriptor raft__client__v1__propose_batch_request__f
     0,             /* flags */
     0,NULL,NULL    /* reserved1,reserved2, etc */
   },
+  {
+    "keys",
+    4,
+    PROTOBUF_C_LABEL_REPEATED,
+    PROTOBUF_C_TYPE_BYTES,
+    offsetof(Raft__Client__V1__ProposeBatchRequest, n_keys),
+    offsetof(Raft__Client__V1__ProposeBatchRequest, keys),
+    NULL,
+    NULL,
+    0,             /* flags */
+    0,NULL,NULL    /* reserved1,reserved2, etc */
+  },
 };
 static const unsigned raft__client__v1__propose_batch_request__field_indices_by_name[] = {
   0,   /* field[0] = commands */
+  3,   /* field[3] = keys */
   1,   /* field[1] = sessions */
   2,   /* field[2] = wants_ids */
 };
 static const ProtobufCIntRange raft__client__v1__propose_batch_request__number_ranges[1 + 1] =
 {
   { 1, 0 },
-  { 0, 3 }
+  { 0, 4 }
 };
 const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descriptor =
 {
@@ -2343,7 +2356,7 @@ const ProtobufCMessageDescriptor raft__client__v1__propose_batch_request__descri
   "Raft__Client__V1__ProposeBatchRequest",
   "raft.client.v1",
   sizeof(Raft__Client__V1__ProposeBatchRequest),
-  3,
+  4,
   raft__client__v1__propose_batch_request__field_descriptors,
   raft__client__v1__propose_batch_request__field_indices_by_name,
   1,  raft__client__v1__propose_batch_request__number_ranges,

@@ -13,7 +13,9 @@ extension ClientMethods {
         put, delete, compareAndSwap, txn, compact, grantLease, revokeLease, registerSession, keepSession, closeSession,
     ]
 
-    private static let forwardedBits = (forwarded + [propose]).reduce(UInt64(0)) { $0 | 1 << UInt64($1.id) }
+    private static let forwardedBits = (forwarded + [propose, proposeWithKey]).reduce(UInt64(0)) {
+        $0 | 1 << UInt64($1.id)
+    }
 
     /// Whether a node can forward a call of this method.
     package static func canForward(_ method: Method) -> Bool {
@@ -26,6 +28,14 @@ extension ClientMethods {
         var writer = WireWriter(request)
         writer.put(11, true)
         return writer.bytes
+    }
+
+    /// Whether the calls of this method carry commands of a program's own state machine.
+    package static func proposesCommands(_ method: Method) -> Bool {
+        switch method.id {
+        case propose.id, proposeWithKey.id, proposeBatch.id, proposeBatchWithKeys.id: method.purpose == .client
+        default: false
+        }
     }
 
     /// Whether every member with data serves a read of this method from its own state.

@@ -41,7 +41,9 @@ struct ForwardedRequestTests {
 
     @Test("Exactly the methods that change the state can be forwarded")
     func methods() {
-        for method in ClientMethods.forwarded { #expect(ClientMethods.canForward(method), "\(method.name)") }
+        for method in ClientMethods.forwarded + [ClientMethods.propose, ClientMethods.proposeWithKey] {
+            #expect(ClientMethods.canForward(method), "\(method.name)")
+        }
         for method in [
             ClientMethods.get, ClientMethods.range, ClientMethods.watch, ClientMethods.keepLease,
             ClientMethods.listLeases, ClientMethods.status, ClientMethods.changeMembership, ClientMethods.listSessions,

@@ -82,6 +82,8 @@ struct BatchAttemptTests {
         }
     }
 
+    private var commandLane: Lane { router.lanes.commands(hasKeys: false, wantsIDs: false) }
+
     /// Makes the commands 1 to 3 wait behind four others. `open` answers those.
     private func waiting() async throws -> (callers: [Caller], open: () async -> Void) {
         var first: [(Caller, HandNode.Attempt)] = []
@@ -89,7 +91,7 @@ struct BatchAttemptTests {
         var callers: [Caller] = []
         for command in 1...3 {
             callers.append(start(UInt8(command)))
-            try await eventually("it waits") { router.lanes.commands.rules.withLock { $0.waitingCount == command } }
+            try await eventually("it waits") { commandLane.rules.withLock { $0.waitingCount == command } }
         }
         return (
             callers,
@@ -147,7 +149,7 @@ struct BatchAttemptTests {
         for count in 1...2 {
             callers.append(start(UInt8(count)))
             try await eventually("it waits") {
-                router.lanes.commandsWithIDs.rules.withLock { $0.waitingCount == count }
+                router.lanes.commands(hasKeys: false, wantsIDs: true).rules.withLock { $0.waitingCount == count }
             }
         }
         let ids = [LogID(term: 1, index: 5), LogID(term: 2, index: 9)]
@@ -162,6 +164,33 @@ struct BatchAttemptTests {
             .success(BatchResponse(results: [.success([1]), .success([2])], ids: areNamed ? ids : []).encoded()))
         for (caller, id) in zip(callers, ids) { try await check(caller, gets: id) }
         #expect(alone.isEmpty)
+    }
+
+    @Test("Commands with keys share a batch of their own method")
+    func keys() async throws {
+        func start(_ key: String) -> Task<[UInt8], any Error> {
+            Task { [router] in try await router.write(command: [1], key: key, timeout: nil) }
+        }
+        var first: [(Task<[UInt8], any Error>, HandNode.Attempt)] = []
+        for _ in 1...4 { first.append((start("first"), try await node.next())) }
+        var callers: [Task<[UInt8], any Error>] = []
+        for key in ["a", "b"] {
+            callers.append(start(key))
+            try await eventually("it waits") { [count = callers.count] in
+                router.lanes.commands(hasKeys: true, wantsIDs: false).rules.withLock { $0.waitingCount == count }
+            }
+        }
+        for (caller, attempt) in first {
+            #expect(attempt.method.id == ClientMethods.proposeWithKey.id)
+            #expect(try ProposeRequest(decoding: attempt.request).key == Array("first".utf8))
+            attempt.answer(.success(ProposeResponse(output: [9]).encoded()))
+            #expect(try await caller.value == [9])
+        }
+        let attempt = try await node.next()
+        #expect(attempt.method.id == ClientMethods.proposeBatchWithKeys.id)
+        #expect(try ProposeBatchRequest(decoding: attempt.request).keys == [[97], [98]])
+        attempt.answer(.success(BatchResponse(results: [.success([1]), .success([2])]).encoded()))
+        for (caller, output) in zip(callers, [1, 2] as [UInt8]) { #expect(try await caller.value == [output]) }
     }
 
     @Test("Each caller gets its own result, and only what can succeed elsewhere is repeated")
@@ -203,7 +232,7 @@ struct BatchAttemptTests {
 
     @Test("The connection's timer sends the calls that wait behind an answered batch, without any task")
     func gathering() async throws {
-        func add() { router.lanes.commands.add([1], begun: node.now, timeout: .seconds(60), of: router) { _ in } }
+        func add() { commandLane.add([1], begun: node.now, timeout: .seconds(60), of: router) { _ in } }
         for _ in 1...8 { add() }
         for _ in 1...4 { try await node.next().answer(.success(ProposeResponse(output: [9]).encoded())) }
         let round = try await node.next()

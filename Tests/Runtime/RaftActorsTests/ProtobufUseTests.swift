@@ -142,7 +142,7 @@ struct ProtobufUseTests {
         try check("AskRequest", encode: ask.encoded, decode: AskRequest.init(decoding:))
         try check(
             "AskResponse", encode: AskResponse(answer: [1], index: 2).encoded, decode: AskResponse.init(decoding:))
-        let commands = ProposeBatchRequest(commands: [[1], []], sessions: [session, session])
+        let commands = ProposeBatchRequest(commands: [[1], []], sessions: [session, session], keys: [[2], [3]])
         let queries = AskBatchRequest(names: ["q", "r"], queries: [[2], []], consistency: .noOlderThan(.seconds(1)))
         let results = BatchResponse(
             results: [.success([1]), .failure(RPCStatus(refusing: "no")), .success([])], rest: 7)

@@ -83,6 +83,28 @@ struct KeyedClientTests {
         }
     }
 
+    @Test("Many callers of one client, whose calls share batches, each get the first reply to their key")
+    func batches() async throws {
+        try await cluster { nodes in
+            var options = RaftClientOptions()
+            options.timeout = .seconds(120)
+            try await withClusterClient(Account.self, endpoints: addresses, tls: lab.files(Self.ann), options: options)
+            {
+                client in
+                let replies = try await withThrowingTaskGroup(of: (key: Int, output: Int).self) { callers in
+                    for key in (0..<300).map({ $0 / 3 }) {
+                        callers.addTask { (key, try await client.write(.init(amount: 1), key: "k\(key)")) }
+                    }
+                    return try await callers.reduce(into: [Int: Set<Int>]()) {
+                        $0[$1.key, default: []].insert($1.output)
+                    }
+                }
+                #expect(replies.values.flatMap(\.self).sorted() == Array(1...100))
+            }
+            #expect(try await nodes[0].query(timeout: .seconds(120)) { $0.balance } == 100)
+        }
+    }
+
     @Test("Another command, a bad key and a key without room are refused at every member, with their reasons")
     func refusals() async throws {
         try await cluster { nodes in

@@ -442,10 +442,15 @@ struct  Raft__Client__V1__ProposeBatchRequest
    * As in ProposeRequest, for all commands.
    */
   protobuf_c_boolean wants_ids;
+  /*
+   * For ProposeBatchWithKeys only: the idempotency key of each command.
+   */
+  size_t n_keys;
+  ProtobufCBinaryData *keys;
 };
 #define RAFT__CLIENT__V1__PROPOSE_BATCH_REQUEST__INIT \
  { PROTOBUF_C_MESSAGE_INIT (&raft__client__v1__propose_batch_request__descriptor) \
-    , 0,NULL, 0,NULL, 0 }
+    , 0,NULL, 0,NULL, 0, 0,NULL }
 
 
 /*

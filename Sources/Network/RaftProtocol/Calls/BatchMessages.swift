@@ -12,11 +12,16 @@ package struct ProposeBatchRequest: Hashable, Sendable {
     package var sessions: [SessionRequest]
     /// Whether the response should name the entry of each command.
     package var wantsIDs: Bool
+    /// One for each command in a call of `proposeBatchWithKeys`, and otherwise none.
+    package var keys: [[UInt8]]
 
-    package init(commands: [ArraySlice<UInt8>], sessions: [SessionRequest], wantsIDs: Bool = false) {
+    package init(
+        commands: [ArraySlice<UInt8>], sessions: [SessionRequest], wantsIDs: Bool = false, keys: [[UInt8]] = []
+    ) {
         self.commands = commands
         self.sessions = sessions
         self.wantsIDs = wantsIDs
+        self.keys = keys
     }
 
     package func encoded() -> [UInt8] {
@@ -34,7 +39,10 @@ package struct ProposeBatchRequest: Hashable, Sendable {
             (message.sessions, message.n_sessions) = (numbers.baseAddress, numbers.count)
             return lending(commands) { fields in
                 (message.commands, message.n_commands) = (fields.baseAddress, fields.count)
-                return ProtobufCodec.encode(message)
+                return lending(keys.lazy.map { $0[...] }) { keys in
+                    (message.keys, message.n_keys) = (keys.baseAddress, keys.count)
+                    return ProtobufCodec.encode(message)
+                }
             }
         }
     }
@@ -64,7 +72,9 @@ package struct ProposeBatchRequest: Hashable, Sendable {
                     session: SessionID(numbers[3 * $0]), sequence: numbers[3 * $0 + 1],
                     lowestUnanswered: numbers[3 * $0 + 2])
             }
-            return ProposeBatchRequest(commands: commands, sessions: sessions, wantsIDs: message.pointee.wants_ids != 0)
+            let keys = try batch(message.pointee.keys, count: message.pointee.n_keys).map(ProtobufCodec.bytes)
+            return ProposeBatchRequest(
+                commands: commands, sessions: sessions, wantsIDs: message.pointee.wants_ids != 0, keys: keys)
         }
     }
 }

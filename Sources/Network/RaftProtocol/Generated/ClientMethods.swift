@@ -64,6 +64,8 @@ package enum ClientMethods {
         id: 26, name: "raft.client.v1.Machine/InGroup", purpose: .client, roles: [.client, .clientRead])
     package static let proposeBatch = Method(
         id: 27, name: "raft.client.v1.Machine/ProposeBatch", purpose: .client, roles: [.client])
+    package static let proposeBatchWithKeys = Method(
+        id: 64, name: "raft.client.v1.Machine/ProposeBatchWithKeys", purpose: .client, roles: [.client])
     package static let askBatch = Method(
         id: 28, name: "raft.client.v1.Machine/AskBatch", purpose: .client, roles: [.client, .clientRead])
     package static let readRest = Method(
@@ -194,6 +196,9 @@ package enum ClientMethods {
         .init(method: callGroup, kind: .unary, request: "raft.admin.v1.InGroupRequest", response: "raft.InnerResponse"),
         .init(
             method: proposeBatch, kind: .unary, request: "raft.client.v1.ProposeBatchRequest",
+            response: "raft.client.v1.BatchResponse"),
+        .init(
+            method: proposeBatchWithKeys, kind: .unary, request: "raft.client.v1.ProposeBatchRequest",
             response: "raft.client.v1.BatchResponse"),
         .init(
             method: askBatch, kind: .unary, request: "raft.client.v1.AskBatchRequest",

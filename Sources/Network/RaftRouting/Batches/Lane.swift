@@ -1,11 +1,10 @@
 package import Raft
 internal import RaftTransport
 
-/// The lanes of one group: two for commands, one for each consistency whose queries wait for nothing of their own, and one
+/// The lanes of one group: one for each form of a command, one for each consistency whose queries wait for nothing of their own, and one
 /// for each method that writes a key.
 struct Lanes: Sendable {
-    let commands: Lane
-    let commandsWithIDs: Lane
+    private let commands: [Lane]
     private let linearizableQueries: Lane
     private let leaseQueries: Lane
     private let localQueries: Lane
@@ -13,8 +12,9 @@ struct Lanes: Sendable {
 
     init(_ options: RaftClientOptions, isOfGroup: Bool) {
         let rounds = Lane.Rules(.rounds, attemptTimeout: options.readAttemptTimeout)
-        commands = Lane(.commands, rounds)
-        commandsWithIDs = Lane(.commandsWithIDs, rounds)
+        commands = [false, true].flatMap { hasKeys in
+            [false, true].map { Lane(.commands(hasKeys: hasKeys, wantsIDs: $0), rounds) }
+        }
         linearizableQueries = Lane(.queries(.linearizable), rounds)
         leaseQueries = Lane(.queries(.lease), rounds)
         localQueries = Lane(.queries(.local), rounds)
@@ -23,6 +23,8 @@ struct Lanes: Sendable {
         let turns = Lane.Rules(.turns, attemptTimeout: options.usesSessions ? options.readAttemptTimeout : nil)
         writes = batchesWrites ? WriteBatchRequest.methods.map { Lane(.writes($0), turns) } : []
     }
+
+    func commands(hasKeys: Bool, wantsIDs: Bool) -> Lane { commands[(hasKeys ? 2 : 0) + (wantsIDs ? 1 : 0)] }
 
     func queries(_ consistency: ReadConsistency) -> Lane? {
         switch consistency {
@@ -64,7 +66,7 @@ package final class Lane: Sendable {
 
     final class Call: @unchecked Sendable {
         // @unchecked: `caller` is used under the lock of the lane.
-        /// Empty except for a query.
+        /// The name of a query, or the idempotency key of a command. Otherwise empty.
         let name: String
         let bytes: [UInt8]
         let begun: Duration

@@ -10,11 +10,7 @@ struct GroupCall: Sendable {
 
     /// Whether it is a client's command, or begins a session for one.
     var isWrite: Bool {
-        [
-            ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.proposeBatch.id,
-            ClientMethods.registerSession.id,
-        ].contains(
-            call.method.id)
+        ClientMethods.proposesCommands(call.method) || call.method.id == ClientMethods.registerSession.id
     }
 
     /// Whether a replica answers it without any leader.

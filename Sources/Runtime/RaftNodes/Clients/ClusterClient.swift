@@ -111,12 +111,7 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
         command.encode(into: &bytes)
         let result: (output: [UInt8], id: LogID)
         do throws(RaftClientError) {
-            result =
-                if let key {
-                    try await router.write(command: bytes, key: key, timeout: timeout, trace: span?.context)
-                } else {
-                    try await router.writeWithID(command: bytes, timeout: timeout, trace: span?.context)
-                }
+            result = try await router.writeWithID(command: bytes, key: key, timeout: timeout, trace: span?.context)
         } catch {
             span?.end(failure: error.message)
             throw error.noted()
@@ -128,20 +123,19 @@ public final class ClusterClient<Machine: StateMachine>: Sendable {
     private func written(_ command: Machine.Command, _ key: String?, _ timeout: Duration?) async throws(RaftClientError)
         -> Machine.Output
     {
-        if let key { return try await writeWithID(command, key: key, timeout: timeout).output }
         guard let outputs else { throw Self.uncodableOutput }
         let span = tracer?.begin(ClientMethods.propose.name)
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
-        return try Self.output(in: try await write(encoded: bytes, in: span, timeout: timeout), outputs)
+        return try Self.output(in: try await write(encoded: bytes, key: key, in: span, timeout: timeout), outputs)
     }
 
     /// Ends the span, and returns the bytes of the output.
-    package func write(encoded bytes: [UInt8], in span: (any CallSpan)?, timeout: Duration?)
+    package func write(encoded bytes: [UInt8], key: String? = nil, in span: (any CallSpan)?, timeout: Duration?)
         async throws(RaftClientError) -> [UInt8]
     {
         let output: [UInt8]
-        do { output = try await router.write(command: bytes, timeout: timeout, trace: span?.context) } catch {
+        do { output = try await router.write(command: bytes, key: key, timeout: timeout, trace: span?.context) } catch {
             span?.end(failure: error.message)
             throw error.noted()
         }

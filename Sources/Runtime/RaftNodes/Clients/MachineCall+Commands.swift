@@ -94,26 +94,36 @@ extension MachineCall {
     }
 
     private func commands() throws(RPCStatus) -> ([ReceivedCommand], forwards: Bool, wantsIDs: Bool) {
-        guard call.method.id == ClientMethods.proposeBatch.id else {
+        guard [ClientMethods.proposeBatch.id, ClientMethods.proposeBatchWithKeys.id].contains(call.method.id) else {
             let request = try ProposeRequest(decoding: call.request)
+            let key = try keys(request.key.isEmpty ? [] : [request.key], commandCount: 1).first
             let command = ReceivedCommand(
-                command: ([0] + request.command).dropFirst(), session: request.session, key: try key(in: request))
+                command: ([0] + request.command).dropFirst(), session: request.session, key: key)
             return ([command], request.forwards, request.wantsID)
         }
         let batch = try ProposeBatchRequest(decoding: call.request)
-        let commands = zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }
+        var commands = zip(batch.commands, batch.sessions).map { ReceivedCommand(command: $0, session: $1) }
+        for (position, key) in try keys(batch.keys, commandCount: commands.count).enumerated() {
+            commands[position].key = key
+        }
         return (commands, false, batch.wantsIDs)
     }
 
-    private func key(in request: ProposeRequest) throws(RPCStatus) -> String? {
-        guard call.method.id == ClientMethods.proposeWithKey.id else {
-            guard request.key.isEmpty else { throw RPCStatus(refusing: "a command with a key needs ProposeWithKey") }
-            return nil
+    /// Returns a key for each command, or none if the method has none.
+    private func keys(_ given: [[UInt8]], commandCount: Int) throws(RPCStatus) -> [String] {
+        guard [ClientMethods.proposeWithKey.id, ClientMethods.proposeBatchWithKeys.id].contains(call.method.id) else {
+            if given.isEmpty { return [] }
+            throw RPCStatus(refusing: "a command with a key needs ProposeWithKey or ProposeBatchWithKeys")
         }
-        let text = String(decoding: request.key, as: UTF8.self)
-        // Otherwise two keys could become the same text.
-        guard text.utf8.elementsEqual(request.key) else { throw RPCStatus(refusing: "the key is not UTF-8") }
-        return text
+        guard given.count == commandCount else {
+            throw RPCStatus(refusing: "\(call.method.name) needs a key for each command")
+        }
+        return try given.map { bytes throws(RPCStatus) in
+            guard let text = String(validating: bytes, as: UTF8.self) else {
+                throw RPCStatus(refusing: "the key is not UTF-8")
+            }
+            return text
+        }
     }
 
     /// Decodes a command, asks whether the caller may send it, and returns it as it enters the log.

@@ -35,7 +35,7 @@ package final class MachineService<Machine: StateMachine>: Sendable {
     package func serve(_ call: ServerCall, on node: any ServingEngine<Machine>, group: String = "", loop: any Loop) {
         let own = MachineCall(call: call, node: node, group: group, service: self, loop: loop)
         switch call.method.id {
-        case ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.proposeBatch.id:
+        case _ where ClientMethods.proposesCommands(call.method):
             loop.post(Block { own.failing { try own.propose() } })
         case ClientMethods.ask.id, ClientMethods.askBatch.id, ClientMethods.awaitChange.id:
             loop.post(Block { own.failing { try own.ask() } })
@@ -49,7 +49,8 @@ package final class MachineService<Machine: StateMachine>: Sendable {
 extension ClientMethods {
     /// The methods of ``MachineService``.
     package static let ofMachines = [
-        propose, proposeWithKey, proposeBatch, ask, askBatch, askJSON, awaitChange, readRest, registerSession,
+        propose, proposeWithKey, proposeBatch, proposeBatchWithKeys, ask, askBatch, askJSON, awaitChange, readRest,
+        registerSession,
         keepSession, closeSession,
     ]
 }

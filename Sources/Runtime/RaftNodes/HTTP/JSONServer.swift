@@ -143,11 +143,10 @@ package final class JSONServer: JSONService.Server {
         let result: [UInt8]
         if request.call.isQuery {
             result = try await router.answer(to: AskRequest(request, bytes), timeout: request.timeout, trace: trace)
-        } else if let key = request.key, group == nil {
-            // A message to an actor has its key inside.
-            result = try await router.write(command: bytes, key: key, timeout: request.timeout, trace: trace).output
         } else {
-            result = try await router.write(command: bytes, timeout: request.timeout, trace: trace)
+            // A message to an actor has its key inside.
+            let key = group == nil ? request.key : nil
+            result = try await router.write(command: bytes, key: key, timeout: request.timeout, trace: trace)
         }
         call.succeed(try call.json(of: result, traps))
     }

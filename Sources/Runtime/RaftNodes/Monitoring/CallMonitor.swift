@@ -42,7 +42,7 @@ package final class CallMonitor: Sendable {
         switch call.method.id {
         case ClientMethods.propose.id, ClientMethods.proposeWithKey.id, ClientMethods.ask.id:
             if tracer != nil, let span = TraceField.split(call.request)?.span, span.isSampled { trace = span }
-        case ClientMethods.proposeBatch.id, ClientMethods.askBatch.id: break
+        case ClientMethods.proposeBatch.id, ClientMethods.proposeBatchWithKeys.id, ClientMethods.askBatch.id: break
         default: return nil
         }
         return metrics.isEmpty && trace == nil ? nil : ObservedCall(by: self, method: call.method, trace: trace)

@@ -48,7 +48,7 @@ final class NodeActivity: Sendable {
     }
 
     static func isWrite(_ method: Method) -> Bool {
-        ClientMethods.canForward(method) || method.name == ClientMethods.proposeBatch.name
+        ClientMethods.canForward(method) || ClientMethods.proposesCommands(method)
             || method.name == ClientMethods.writeBatch.name || etcdWrites.contains(method.name)
             || method.name == ProgramCalls.write.name
     }
