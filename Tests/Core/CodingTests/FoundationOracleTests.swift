@@ -57,6 +57,21 @@ struct FoundationOracleTests {
         }
     }
 
+    @Test("A date, a UUID, a flag and a number have the digest of what their conformance encodes")
+    func digestsWithoutEncoder() {
+        struct Encoded: Encodable {
+            let value: any Encodable
+            func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+        }
+        func check(_ value: some Encodable) {
+            #expect(CodedValue.digest(of: value) == CodedValue.digest(of: Encoded(value: value)))
+        }
+        check(Date(timeIntervalSince1970: 1.5))
+        check(UUID())
+        check(true)
+        for number in [-0.0, 1.5, .nan] { check(number) }
+    }
+
     @Test("The digest of a message stays as it is, because snapshots hold it")
     func pinnedDigest() {
         #expect(

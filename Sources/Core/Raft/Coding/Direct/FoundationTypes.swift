@@ -62,6 +62,13 @@ enum FoundationTypes {
     /// Appends the text of `uuidString`, with its head.
     static func write(_ uuid: UUIDBytes, into bytes: inout UniqueBuffer<UInt8>) {
         bytes.appendHead(CBOR.Major.text, UInt64(uuidLength))
+        withText(of: uuid) { bytes.append(copying: $0) }
+    }
+
+    static func text(of uuid: UUIDBytes) -> String { withText(of: uuid) { String(decoding: $0, as: UTF8.self) } }
+
+    @inline(__always)
+    private static func withText<Result>(of uuid: UUIDBytes, _ body: (UnsafeBufferPointer<UInt8>) -> Result) -> Result {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: uuidLength) { text in
             text.initialize(repeating: UInt8(ascii: "-"))
             var rest = UInt64(bigEndian: uuid.0)
@@ -71,7 +78,7 @@ enum FoundationTypes {
                 text[place] = digit &+ (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "A") - 10)
                 rest <<= 4
             }
-            bytes.append(copying: UnsafeBufferPointer(text))
+            return body(UnsafeBufferPointer(text))
         }
     }
 }

@@ -28,13 +28,22 @@ final class DigestWalk {
 
     func part<Value: Encodable>(of value: Value, depth: Int, ignoresOrder: Bool = false) throws -> Part {
         try spend(1)
-        // The types are compared first, because a cast that fails is slow.
-        if Value.self == Int.self, let value = value as? Int { return part(integer: value) }
-        if Value.self == String.self, let value = value as? String { return try part(text: value) }
-        if Value.self == [UInt8].self, let value = value as? [UInt8] {
-            return try part(bytes: ignoresOrder ? value.sorted() : value)
+        if Value.self == Int.self { return part(integer: exactCast(value, as: Int.self)) }
+        if Value.self == String.self { return try part(text: exactCast(value, as: String.self)) }
+        if Value.self == [UInt8].self {
+            let bytes = exactCast(value, as: [UInt8].self)
+            return try part(bytes: ignoresOrder ? bytes.sorted() : bytes)
         }
         guard depth < Self.maximumDepth else { return Part(digest: 1, text: "…") }
+        // These need no encoder, which costs more than all else.
+        if Value.self == Bool.self { return part(flag: exactCast(value, as: Bool.self)) }
+        if Value.self == Double.self { return part(number: exactCast(value, as: Double.self)) }
+        switch TypeForm(of: Value.self).direct {
+        case .date: return part(number: unsafeBitCast(value, to: Double.self))
+        case .uuid:
+            return try part(text: FoundationTypes.text(of: unsafeBitCast(value, to: FoundationTypes.UUIDBytes.self)))
+        default: break
+        }
         let shape = shape(of: Value.self is AnyClass ? type(of: value) : Value.self)
         let encoder = DigestEncoder(self, shape, depth: depth + 1, ignoresOrder: ignoresOrder)
         if shape.isUnordered, TypeField.Kind(of: Value.self) == .structure, let pairs = value as? any EncodablePairs {
