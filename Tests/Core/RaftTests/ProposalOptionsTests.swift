@@ -10,7 +10,7 @@ private struct Echo: InMemoryStateMachine {
     func apply(_ command: Counter.Add, at id: LogID) -> Output { Output(amount: command.amount * factor) }
 }
 
-@Suite("Options of a proposal", .live, .onBothPaths, .timeLimit(.minutes(20)))
+@Suite("Options of a proposal", .live, .timeLimit(.minutes(20)))
 struct ProposalOptionsTests {
     @Test("A timeout and a term work with any output; forwarding is refused with the reason")
     func anyOutput() async throws {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Batches of commands", .live, .onBothPaths, .timeLimit(.minutes(20)))
+@Suite("Batches of commands", .live, .timeLimit(.minutes(20)))
 struct RaftNodeBatchTests {
     @Test(
         "A batch that is cancelled halfway has a result for each command, and its commands are applied in order",

@@ -40,7 +40,7 @@ final class Results: Sendable {
     }
 }
 
-@Suite("Writes with options", .live, .onBothPaths, .timeLimit(.minutes(20)))
+@Suite("Writes with options", .live, .timeLimit(.minutes(20)))
 struct RaftNodeWritesTests {
     @Test("Commands proposed together have one result each, in order")
     func batch() async throws {

@@ -13,7 +13,6 @@ struct LocalCluster {
         // Long enough that a busy computer does not cost the leader its lead, which would invalidate the test.
         configuration.electionTimeout = .milliseconds(1000)...(.milliseconds(2000))
         configuration.heartbeatInterval = .milliseconds(30)
-        configuration.usesFastPath = BothPaths.usesFastPath
         return configuration
     }
 
@@ -55,7 +54,7 @@ struct LocalCluster {
     }
 }
 
-@Suite("A node", .live, .onBothPaths, .timeLimit(.minutes(20)))
+@Suite("A node", .live, .timeLimit(.minutes(20)))
 struct RaftNodeTests {
     @Test("Three nodes in memory elect a leader and apply every proposal once and in order")
     func threeNodes() async throws {

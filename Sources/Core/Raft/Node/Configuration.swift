@@ -50,9 +50,6 @@ public struct Configuration: Sendable {
     /// run, or its program does not fit the last one. If no voter then gives the answers of the earlier build, the leader's
     /// new state is accepted. `docs/reference/safeguards.md` describes these checks.
     public var acceptsChangedReplay = false
-    /// Whether the commands that tasks pass to ``RaftNode/propose(_:options:)`` one after another go through the node as one
-    /// batch, which is much faster with many tasks. The setting has no effect on `write`, or on applications.
-    public var usesFastPath = true
     var versions: SupportedVersions {
         SupportedVersions(cluster: environment.supportedVersion, application: applicationVersion)
     }
@@ -78,7 +75,7 @@ public struct Configuration: Sendable {
     /// The most bytes of entries in one append message, up to 3.875 MiB. A single larger entry is sent alone.
     public var maximumAppendBytes = 1 << 20
     /// The most unanswered (pipelined) append messages to one peer.
-    public var maximumInflightAppends = 64
+    public var maximumInflightAppends = 256
     /// The most bytes of entries in unanswered append messages to one peer, up to 2 GiB. The leader sends fewer if the
     /// peer takes in less while an answer is under way. A transport must be able to queue as many for each peer.
     public var maximumInflightBytes = 16 << 20

@@ -24,7 +24,7 @@ extension RaftNode {
             call.trace = part.trace
             call.entry = part.entry
             var proposal = part.proposal(of: commands, term: options.term, call: call)
-            proposal.forward = forward(call, options)
+            proposal.forward = forwardBatch(call, options)
             proposal.turn = options.turn
             proposal.timeout = options.timeout
             return Message.client(.propose(proposal))
@@ -37,7 +37,7 @@ extension RaftNode {
     private func layOut(
         _ commands: inout [EncodedCommand], _ options: ProposalOptions, refusingThrough batch: PendingCall
     ) -> [BatchLayout.Part] {
-        var layout = BatchLayout(limits: groupLimits(for: options))
+        var layout = BatchLayout(limits: batchLimits(for: options))
         var own = options
         // Checking a version locks the node's status, so each is checked only once.
         var allowedVersion: UInt32 = 0
@@ -66,10 +66,10 @@ extension RaftNode {
         if let refusal = traps.refusal(of: bytes, for: Machine.self, ignoresHangs: true) { throw refusal }
     }
 
-    private func forward(_ call: BatchCall<Machine.Output>, _ options: ProposalOptions) -> ForwardCall? {
+    func forwardBatch(_ call: BatchCall<Machine.Output>, _ options: ProposalOptions) -> ForwardCall? {
         guard case .toLeader(let caller) = options.forwarding else { return nil }
-        return ForwardCall(caller, deadline: options.timeout.map { loop.now + $0.bounded }) {
-            try call.succeed(forwarded: $0, at: $1)
+        return ForwardCall(caller, deadline: options.timeout.map { loop.now + $0.bounded }) { [outputCodec] in
+            try call.succeed(forwarded: $0, at: $1, decodedBy: outputCodec)
         }
     }
 }

@@ -19,7 +19,11 @@ extension RaftNode {
         _ command: Machine.Command, options: ProposalOptions = ProposalOptions()
     ) async throws(RaftError) -> Machine.Output {
         if let engine { return try await engine.propose(command, options: options) }
-        return try await output(of: command, options.fenced(for: mailbox))
+        var opensBatch = false
+        let call = join(command, options.fenced(for: mailbox), opensBatch: &opensBatch)
+        if opensBatch { closeBatchSoon() }
+        await call.untilEnded()
+        return try output(of: call)
     }
 
     /// Like ``propose(_:options:)``, without a task. `completion` is called once: with an output of this leader on the state
@@ -42,37 +46,27 @@ extension RaftNode {
     /// The timeout in `options` is for all commands together. If a leader refuses one command because of the term, it
     /// also refuses all that follow. With forwarding, all fail with
     /// ``RaftError/Code/invalidConfiguration``.
-    @inlinable
     public func propose(
         all commands: [Machine.Command], options: ProposalOptions = ProposalOptions()
     ) async -> [Result<Machine.Output, RaftError>] {
-        // Inlinable, because here each use of the type of the results would look it up at run time.
+        guard !options.encodesOutput else {
+            let error = RaftError(
+                .invalidConfiguration, "a batch has no session and is not forwarded; propose its commands one by one")
+            writeCounter?.fail(error, count: commands.count)
+            return commands.map { _ in .failure(error) }
+        }
+        let options = options.fenced(for: mailbox)
+        if let engine { return await engine.propose(all: commands, options: options) }
+        var opensBatch = false
+        let calls = commands.map { join($0, options, opensBatch: &opensBatch) }
+        if opensBatch { closeBatchSoon() }
         var results: [Result<Machine.Output, RaftError>] = []
-        results.reserveCapacity(commands.count)
-        await propose(commands, options) {
-            results.append(.success($0))
-        } failure: {
-            results.append(.failure($0))
+        results.reserveCapacity(calls.count)
+        for call in calls {
+            await call.untilEnded()
+            do { results.append(.success(try output(of: call))) } catch { results.append(.failure(error)) }
         }
         return results
-    }
-
-    /// Like ``propose(_:options:)``, for a command that cannot be part of a group. Its pending call resumes the task directly.
-    func ownOutput(of command: Machine.Command, _ options: ProposalOptions) async throws(RaftError) -> Machine.Output {
-        let call = pendingCallType.init()
-        do {
-            return try await withTaskCancellationHandler {
-                try await withUnsafeThrowingContinuation { task in
-                    call.resume(task)
-                    post(command, options, call)
-                    call.cancelIfProposedAndCancelled(outcome: .unknown)
-                }
-            } onCancel: {
-                call.cancelIfProposedAndCancelled(outcome: .unknown)
-            }
-        } catch {
-            throw RaftError(error, or: .invariantViolated)
-        }
     }
 
     /// Like ``propose(_:options:completion:)``, for a command that is not one of the program's own calls: see ``CallCounter``.
@@ -110,10 +104,7 @@ extension RaftNode {
     @inline(__always)
     private func post(payload: [UInt8], _ options: ProposalOptions, _ call: PendingCall) {
         assert(engine == nil, "encoded commands go to the engine, or to the node underneath")
-        let start = options.session == nil ? 0 : SessionRequest.headerSize
-        if let refusal = traps?.refusal(of: payload.dropFirst(start), for: Machine.self) {
-            return call.fail(refusal)
-        }
+        if let refusal = refusal(ofHeld: payload, options) { return call.fail(refusal) }
         call.trace = trace(options)
         let proposal = Proposal(
             kind: options.entryKind, payload: payload, term: options.term, call: call,
@@ -122,8 +113,16 @@ extension RaftNode {
         if options.timeout != nil { setDeadline(call, options) }
     }
 
+    /// Nil unless the command has trapped a member.
+    @inline(__always)
+    func refusal(ofHeld payload: [UInt8], _ options: ProposalOptions) -> RaftError? {
+        guard let traps, traps.hasQuarantines else { return nil }
+        let start = options.session == nil ? 0 : SessionRequest.headerSize
+        return traps.refusal(of: payload.dropFirst(start), for: Machine.self)
+    }
+
     @inline(never)
-    func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
+    private func forward(_ call: PendingCall, _ options: ProposalOptions) -> ForwardCall? {
         guard let outputCodec else { return nil }
         return options.forwarding.forward(
             call, decodedBy: outputCodec, deadline: options.timeout.map { loop.now + $0.bounded })

@@ -27,17 +27,16 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
     /// Stored because each write would otherwise look up the generic type's metadata.
     let pendingCallType = PendingOutput<Machine.Output>.self
     let batchCallType = BatchCall<Machine.Output>.self
-    let groupType = TypedGroup<Machine.Output>.self
-    let groupCallType = TypedGroup<Machine.Output>.Call.self
-    private let ownGroupLimits: CommandGroup.Limits
-    private let forwardedGroupLimits: CommandGroup.Limits
+    let runOutputsType = RunOutputs<Machine.Output>.self
+    let openBatch = Locked(OpenBatch())
+    private let ownBatchLimits: BatchLimits
+    private let forwardedBatchLimits: BatchLimits
     /// Nil if the outputs cannot be encoded.
     let outputCodec = OutputCodec<Machine.Output>.found
     let writes: Locked<WriteSchedule>
     let reads: ReadRouter
     let openCalls: OpenCalls
     let hasTracer: Bool
-    let usesFastPath: Bool
     let writeCounter: CallCounter?
     let readCounter: CallCounter?
     /// Made for the first wait.
@@ -112,10 +111,9 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         openCalls = OpenCalls()
         serviceShutdown = Locked(nil)
         keyRoom = Locked(nil)
-        ownGroupLimits = CommandGroup.Limits(configuration)
-        forwardedGroupLimits = CommandGroup.Limits(configuration, isForwarded: true)
+        ownBatchLimits = BatchLimits(configuration)
+        forwardedBatchLimits = BatchLimits(configuration, isForwarded: true)
         hasTracer = configuration.tracer != nil
-        usesFastPath = configuration.usesFastPath
         writeCounter = configuration.environment.callCounters?.writes
         readCounter = configuration.environment.callCounters?.reads
         loop = loops.loop
@@ -168,13 +166,12 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         deadlines = inner.deadlines
         batchDelay = inner.batchDelay
         logger = inner.logger
-        ownGroupLimits = inner.ownGroupLimits
-        forwardedGroupLimits = inner.forwardedGroupLimits
+        ownBatchLimits = inner.ownBatchLimits
+        forwardedBatchLimits = inner.forwardedBatchLimits
         writes = inner.writes
         reads = inner.reads
         openCalls = inner.openCalls
         hasTracer = inner.hasTracer
-        usesFastPath = inner.usesFastPath
         writeCounter = inner.writeCounter
         readCounter = inner.readCounter
         serviceShutdown = inner.serviceShutdown
@@ -208,8 +205,8 @@ public final class RaftNode<Machine: StateMachine>: Sendable {
         if offer != .accepted { call.fail(error(for: offer)) }
     }
 
-    func groupLimits(for options: ProposalOptions) -> CommandGroup.Limits {
-        options.isForwarded ? forwardedGroupLimits : ownGroupLimits
+    func batchLimits(for options: ProposalOptions) -> BatchLimits {
+        options.isForwarded ? forwardedBatchLimits : ownBatchLimits
     }
 
     /// Not inlined, because it copies the settings.

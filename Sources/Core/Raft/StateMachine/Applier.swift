@@ -605,14 +605,12 @@ actor Applier<Machine: StateMachine>: Activated, ApplierProtocol, ApplierContext
             if !isContinued || delayed.isFull(maximumCount: pace.limit) { answerDelayed() }
         } else if !calls.isEmpty || run != nil {
             answer(calls, entries, run, outputs: outputs)
-            calls.last?.call.endRun()
         }
     }
 
     private func answerDelayed() {
         guard let slices = delayedAnswers.take()?.slices else { return }
         for slice in slices { answer(slice.calls, slice.entries, slice.run, outputs: slice.outputs) }
-        slices.last { !$0.calls.isEmpty }?.calls.last?.call.endRun()
     }
 
     private func answer(

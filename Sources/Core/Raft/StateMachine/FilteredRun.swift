@@ -31,15 +31,7 @@ struct FilteredRun {
     /// Fails and removes the calls that wait for the entries that were left out so far.
     mutating func failLeftOutCalls(with error: @autoclosure () -> RaftError) {
         guard !leftOut.isEmpty else { return }
-        for (index, call) in calls where leftOut.contains(index) {
-            call.part(ofEntry: index).fail(call.failsAsGroup ? Self.groupError(after: error()) : error())
-        }
+        for (index, call) in calls where leftOut.contains(index) { call.part(ofEntry: index).fail(error()) }
         calls = calls.filter { !leftOut.contains($0.index) }
-    }
-
-    /// The other commands of the group are applied, so their callers must not hear that they had no effect.
-    private static func groupError(after error: RaftError) -> RaftError {
-        let text = "one of several commands that were proposed together has failed: \(error.message)"
-        return RaftError(.outcomeUnknown, text, outcome: .unknown)
     }
 }

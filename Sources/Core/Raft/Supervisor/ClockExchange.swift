@@ -120,7 +120,7 @@ extension Message {
     }
 
     fileprivate mutating func setTimeOfKeys(_ time: LeaderTime?) {
-        guard case .client(.propose(var proposal)) = self, proposal.group == nil else { return }
+        guard case .client(.propose(var proposal)) = self else { return }
         // Leaves `proposal` as the only owner of the payload.
         self = .local(.tick)
         for position in 0..<proposal.entryCount {

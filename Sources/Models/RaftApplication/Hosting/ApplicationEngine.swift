@@ -55,8 +55,6 @@ package final class ApplicationEngine<Machine: ReplicatedApplication>: NodeEngin
                 return "only the leader fires timers, finishes effects and delivers messages"
             }
         }
-        // Commands that travel in a group would get no time.
-        configuration.usesFastPath = false
         configuration.environment.clocks = ClockExchange(for: watch(clock)) { wallClock().nanoseconds }
         configuration.environment.seeder = EntrySeeder(secretNumber: configuration.environment.secretNumber)
         let traces = configuration.tracer.map { EntryTraces($0) }

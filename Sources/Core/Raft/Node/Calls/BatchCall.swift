@@ -15,6 +15,8 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     private var completion: Completion?
     /// Not set for a single command.
     private var firstIndex: LogIndex?
+    /// Those who wait for the commands, if each can leave by itself. Set before others see the call.
+    var callers: Locked<[CommandCall]>?
 
     /// - Parameter count: at least 1.
     required init(
@@ -26,6 +28,8 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
         self.completion = completion
         replies = Locked(BatchReplies(count: count))
     }
+
+    override var isAbandoned: Bool { isSettled || callers?.withLock { $0.allSatisfy(\.isSettled) } == true }
 
     override func noteAppended(at first: LogIndex) { firstIndex = first }
 
@@ -70,9 +74,9 @@ final class BatchCall<Output: Sendable>: TypedCall<Output>, @unchecked Sendable 
     }
 
     /// Takes the leader's output for a command that was forwarded.
-    func succeed(forwarded bytes: ArraySlice<UInt8>, at position: Int) throws {
+    func succeed(forwarded bytes: ArraySlice<UInt8>, at position: Int, decodedBy codec: OutputCodec<Output>?) throws {
         if takesStored { return update { $0.set(.stored(bytes), at: position) } }
-        guard let codec = OutputCodec<Output>.found else { return }
+        guard let codec else { return }
         let run = RunOutputs([try codec.decode(bytes)], encode: encode)
         update { $0.set(.unencoded(UnencodedOutput(run: run, position: 0)), at: position) }
     }

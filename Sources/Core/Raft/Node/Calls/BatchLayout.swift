@@ -25,9 +25,9 @@ struct BatchLayout {
     }
 
     private(set) var parts: [Part] = []
-    private let limits: CommandGroup.Limits
+    private let limits: BatchLimits
 
-    init(limits: CommandGroup.Limits) { self.limits = limits }
+    init(limits: BatchLimits) { self.limits = limits }
 
     /// Adds the next command that was not refused.
     mutating func add(_ command: EncodedCommand, at position: Int, trace: TracedCall?) {

@@ -26,7 +26,7 @@ package struct BatchReplies<Reply> {
         guard missingCount == 0, !replies.isEmpty else { return nil }
         var complete: [Reply] = []
         complete.reserveCapacity(replies.count)
-        for case let reply? in replies { complete.append(reply) }
+        for position in replies.indices { if let reply = replies[position].take() { complete.append(reply) } }
         replies = []
         return complete
     }

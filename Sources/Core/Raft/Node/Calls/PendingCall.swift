@@ -7,7 +7,6 @@ internal import Synchronization
 class PendingCall: @unchecked Sendable {
     // @unchecked: `settled` is atomic, and only the thread that claims the call may use the fields of subclasses.
     private let settled = Atomic<Bool>(false)
-    private let isProposedOrCancelled = Atomic<Bool>(false)
     /// The trace that the call belongs to; nil for almost all calls. Set before others see the call.
     final var trace: TracedCall?
     /// Set for a single command whose caller wants to know its entry, before others see the call.
@@ -29,6 +28,9 @@ class PendingCall: @unchecked Sendable {
     final func claim() -> Bool { !settled.exchange(true, ordering: .acquiringAndReleasing) }
     final var isSettled: Bool { settled.load(ordering: .acquiring) }
 
+    /// Whether no caller waits any more.
+    var isAbandoned: Bool { isSettled }
+
     /// Answers with an error, unless the call is already settled or will be repeated.
     final func fail(_ error: RaftError) {
         if !isSettled, !isRepeated(after: error), claim() { failed(error) }
@@ -36,14 +38,6 @@ class PendingCall: @unchecked Sendable {
 
     /// Arranges another attempt and returns true, if the caller should not see this error.
     func isRepeated(after error: RaftError) -> Bool { false }
-
-    /// Ends a call that the node has and whose task was cancelled. Called once after each of these two events, which
-    /// happen on two threads: the later one ends the call.
-    final func cancelIfProposedAndCancelled(outcome: RaftError.Outcome) {
-        if isProposedOrCancelled.exchange(true, ordering: .acquiringAndReleasing) {
-            fail(RaftError(.cancelled, "the calling task was cancelled", outcome: outcome))
-        }
-    }
 
     /// Delivers an error to the caller. Subclasses override it. Called at most once.
     func failed(_ error: RaftError) {}
@@ -59,18 +53,6 @@ class PendingCall: @unchecked Sendable {
 
     /// Like ``part(at:)``, for a command that is in the log.
     func part(ofEntry index: LogIndex) -> PendingCall { self }
-
-    /// Ends one command with an error in place of its output. Call it in that command's turn among the outputs.
-    func refuse(at position: Int, _ error: RaftError) { part(at: position).fail(error) }
-
-    /// Like ``refuse(at:_:)``, for a command that is in the log.
-    func refuse(entry index: LogIndex, _ error: RaftError) { part(ofEntry: index).fail(error) }
-
-    /// Whether it stands for several commands that can only fail together.
-    var failsAsGroup: Bool { false }
-
-    /// Called on the last call of a run that the Applier has answered. A group may have more commands in the next run.
-    func endRun() {}
 }
 
 /// A pending call that is answered with values of one type.
@@ -93,30 +75,19 @@ class TypedCall<Value: Sendable>: PendingCall, @unchecked Sendable {
 class PendingValue<Value: Sendable>: TypedCall<Value>, @unchecked Sendable {
     // @unchecked: see the superclass. Only the thread that has claimed the call uses these fields.
     private var completion: (@Sendable (Result<Value, RaftError>) -> Void)?
-    /// A waiting task, used instead of `completion`. A plain value needs no type lookup at run time, which otherwise
-    /// took a seventh of the total time when tasks write.
-    private var task: UnsafeContinuation<Value, any Error>?
 
     required init(_ completion: @escaping @Sendable (Result<Value, RaftError>) -> Void) { self.completion = completion }
-    /// Creates a call for a task. Pass the task to ``resume(_:)`` before others see the call.
-    required override init() {}
-
-    final func resume(_ task: UnsafeContinuation<Value, any Error>) { self.task = task }
 
     final override func failed(_ error: RaftError) {
         counter?.fail(error)
-        if let task { task.resume(throwing: error) } else { settle(.failure(error)) }
+        settle(.failure(error))
     }
 
     final override func succeed(_ value: Value) {
         guard claim() else { return }
         counter?.succeed(since: timedSince)
-        if let task { task.resume(returning: value) } else { complete(with: value) }
+        settle(.success(value))
     }
-
-    /// Not inlined, so that calls of tasks do not look up the type of the result.
-    @inline(never)
-    private func complete(with value: Value) { settle(.success(value)) }
 
     /// Does not use `Optional.take()`, which looks up the generic closure's type on every call.
     private func settle(_ result: Result<Value, RaftError>) {

@@ -30,7 +30,7 @@ class TaskCall: PendingCall, @unchecked Sendable {
     }
 
     /// Lets the task continue. Only the thread that has claimed the call may do that.
-    final func end() {
+    func end() {
         if phase.exchange(.ended, ordering: .acquiringAndReleasing) == .waiting { continuation?.resume() }
     }
 

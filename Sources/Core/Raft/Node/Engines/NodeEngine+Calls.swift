@@ -58,19 +58,17 @@ extension NodeEngine {
         }
     }
 
-    /// Proposes each command by itself, because those of a ``CommandGroup`` would get no time.
     func propose(all commands: [Served.Command], options: ProposalOptions) async -> [Result<Served.Output, RaftError>] {
-        let (answers, continuation) = AsyncStream.makeStream(of: (Int, Result<Served.Output, RaftError>).self)
-        for (position, command) in commands.enumerated() {
-            propose(command, for: nil, options: options) { continuation.yield((position, $0)) }
+        let entries = commands.map { command in Result { () throws(RaftError) in try admittedEntry(command, for: nil) }
         }
-        // Only a cancellation ends the stream before the last answer.
-        let cancelled = RaftError(.cancelled, "the calling task was cancelled", outcome: .unknown)
-        var results = [Result<Served.Output, RaftError>](repeating: .failure(cancelled), count: commands.count)
-        for await (position, result) in answers.prefix(commands.count) {
-            results[position] = result.mapError { $0.noted() }
+        var results = await raft.propose(all: entries.compactMap { try? $0.get() }, options: options)[...]
+        return entries.map { entry in
+            Result { () throws(RaftError) in
+                _ = try entry.get()
+                return try output(in: results.removeFirst().get(), for: nil)
+            }
+            .mapError { $0.noted() }
         }
-        return results
     }
 
     // MARK: Reads

@@ -47,7 +47,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         }
 
         mutating func takeAbandoned() -> [ForwardedProposal] {
-            let places = waiting.indices.filter { waiting[$0].isAbandoned }
+            let places = waiting.indices.filter { waiting[$0].call.isAbandoned }
             return places.enumerated().map { takenCount, place in take(at: place - takenCount) }
         }
 
@@ -87,7 +87,7 @@ final class ForwardLink: PeerLinkObserver, Sendable {
         let next = state.withLock { state -> Next in
             guard !state.isClosed else { return .refuse }
             if state.waiting.isEmpty { state.silentSince = now }
-            let forwarded = ForwardedProposal(proposal, call, firstID: state.nextID, now: now)
+            let forwarded = ForwardedProposal(proposal, call, firstID: state.nextID)
             state.nextID = forwarded.ids.upperBound
             state.load.add(Load(count: forwarded.ids.count, bytes: forwarded.byteCount))
             state.waiting.append(forwarded)

@@ -12,7 +12,7 @@ final class ForwardReceiver: Sendable {
     let mailbox: MessageQueue<Message>
     private let writes: any ForwardedWritesProtocol
     /// How many commands may share a proposal.
-    private let limits: CommandGroup.Limits
+    private let limits: BatchLimits
     let deadlines: Deadlines
     /// Returns the reason why this node refuses writes that a member forwards for a caller, or nil to accept them.
     let refusal: @Sendable (NodeID, ForwardedCaller?) -> String?
@@ -37,7 +37,7 @@ final class ForwardReceiver: Sendable {
         self.settings = settings
         self.mailbox = mailbox
         writes = applier.forwardedWrites
-        var limits = CommandGroup.Limits(settings)
+        var limits = BatchLimits(settings)
         // The leader checks only the size of a command that is alone.
         limits.bytes = min(limits.bytes, settings.maximumCommandBytes)
         self.limits = limits

@@ -11,30 +11,21 @@ final class ForwardedProposal: @unchecked Sendable {
     let byteCount: Int
     let call: PendingCall
     private let forward: ForwardCall
-    private let group: CommandGroup?
-    /// When the last of its callers stops waiting.
-    private let deadline: Instant?
     /// Nil once it was sent. From then on the leader may have it.
     private var unsent: Proposal?
     private var results: BatchReplies<CommandResult>
 
-    init(_ proposal: Proposal, _ forward: ForwardCall, firstID: UInt64, now: Instant) {
+    init(_ proposal: Proposal, _ forward: ForwardCall, firstID: UInt64) {
         ids = firstID..<firstID + UInt64(proposal.entryCount)
         byteCount = proposal.payloadBytes
         call = proposal.call
         self.forward = forward
-        group = proposal.group
-        // Commands have joined a group after its first one, and each has a timeout of its own.
-        deadline = if let group { group.timeout.map { now + $0.bounded } } else { forward.deadline }
         unsent = proposal
         results = BatchReplies(count: ids.count)
     }
 
     var isSent: Bool { unsent == nil }
     var isAnswered: Bool { results.missingCount == 0 }
-
-    /// Whether no caller waits any more.
-    var isAbandoned: Bool { call.isSettled || group?.isAbandoned == true }
 
     /// Marks the proposal as sent, and returns its request. Returns nil if it was sent before, or is of a kind that no
     /// member forwards.
@@ -43,11 +34,10 @@ final class ForwardedProposal: @unchecked Sendable {
             return nil
         }
         unsent = nil
-        let (payload, ends) = proposal.commands
         var request = ForwardRequest(
             sender: sender, id: ids.lowerBound, kind: kind, onlyInTerm: proposal.term,
-            timeout: deadline.map { $0 - now }, caller: forward.caller, payload: payload)
-        request.ends = ends
+            timeout: forward.deadline.map { $0 - now }, caller: forward.caller, payload: proposal.payload)
+        request.ends = proposal.ends
         request.turn = proposal.turn
         request.trace = call.trace?.span
         request.wantsEntry = call.entry != nil
@@ -70,12 +60,12 @@ final class ForwardedProposal: @unchecked Sendable {
         guard results.missingCount < ids.count else { return call.fail(error()) }
         for position in 0..<ids.count {
             switch results[position] ?? .failure(error()) {
-            case .failure(let error): call.refuse(at: position, error)
+            case .failure(let error): call.part(at: position).fail(error)
             case .success(let bytes):
                 do { try forward.succeed(bytes, position) } catch {
                     let text =
                         "node \(leader) has applied the command, but this node cannot decode the result of \(bytes.count) bytes: \(error)"
-                    call.refuse(at: position, RaftError(.outcomeUnknown, text, outcome: .unknown))
+                    call.part(at: position).fail(RaftError(.outcomeUnknown, text, outcome: .unknown))
                 }
             }
         }

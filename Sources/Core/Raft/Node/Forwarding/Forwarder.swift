@@ -40,7 +40,7 @@ actor Forwarder {
         var load = ForwardLink.Load()
         for link in [link, earlier].compactMap({ $0 }) { load.add(link.load) }
         if isAbove(load, proposal) {
-            // Do not count callers that have stopped waiting. A group counts while one of its callers waits.
+            // Do not count callers that have stopped waiting. A batch counts while one of its callers waits.
             load = ForwardLink.Load()
             for link in [link, earlier].compactMap({ $0 }) { load.add(link.dropSettled()) }
         }

@@ -1,7 +1,7 @@
 /// A call of `write`, and what is known about the attempts at its command.
-final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
+final class QueuedWrite: CommandCall, WaitingWrite, @unchecked Sendable {
     // @unchecked: the variables about attempts belong to the ``WriteQueue``, and are used under its lock. The thread that has
-    // claimed the call uses `reply` and `completion`.
+    // claimed the call uses `completion`.
 
     /// Has its session once it has a number. Its bytes go when the call ends, because queues remove ended calls lazily.
     var command: EncodedCommand
@@ -18,8 +18,6 @@ final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
     /// Whether an attempt has failed that may have had an effect.
     var isInDoubt = false
     var lastRefusal: RaftError?
-    /// Set when the call has ended without an ``ownError``.
-    private var reply: EncodedReply?
     /// For a caller that is no task. Set before the queue gets the write.
     var completion: (@Sendable (QueuedWrite) -> Void)?
     private let openCalls: OpenCalls?
@@ -32,27 +30,13 @@ final class QueuedWrite: TaskCall, WaitingWrite, @unchecked Sendable {
         self.openCalls = openCalls
     }
 
-    /// Call it once, when the call has ended. Nil if it has an ``ownError``.
-    func takeReply() -> EncodedReply? { reply.take() }
-
-    /// Returns false if the caller no longer waits. Otherwise the caller of this method ends the open call.
-    func succeed(_ reply: EncodedReply) -> Bool {
-        guard claim() else { return false }
-        self.reply = reply
-        counter?.succeed(since: timedSince)
-        end()
-        complete()
-        return true
-    }
-
     override func failed(_ error: RaftError) {
-        counter?.fail(error)
         super.failed(error)
-        complete()
         openCalls?.end()
     }
 
-    private func complete() {
+    override func end() {
+        super.end()
         guard let completion else { return }
         self.completion = nil
         completion(self)

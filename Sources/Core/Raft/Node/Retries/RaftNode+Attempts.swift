@@ -57,10 +57,7 @@ extension RaftNode {
 
     /// Call it once, when the write has ended.
     func reply(to write: QueuedWrite) -> EncodedReply {
-        if let reply = write.takeReply() {
-            batchDelay.noteContinued()
-            return reply
-        }
+        if let reply = write.takeReply(noting: batchDelay) { return reply }
         return .failure(writes.withLock { $0.queue.end(write, with: write.ownError ?? stopped) })
     }
 
@@ -115,7 +112,7 @@ extension RaftNode {
         }
         for _ in 0..<registrationCount { register() }
         // A batch is answered as a whole, so a large one would delay its first replies.
-        let limit = min(groupLimits(for: ProposalOptions(forwarding: .toLeader())).count, batchCount)
+        let limit = min(batchLimits(for: ProposalOptions(forwarding: .toLeader())).count, batchCount)
         var start = 0
         while start < ready.count {
             let most = min(start + limit, ready.count)
@@ -183,7 +180,7 @@ extension RaftNode {
         var answeredCount = 0
         for at in batch.indices {
             if case .failure = replies[at] { continue }
-            if batch[at].succeed(replies[at]) { answeredCount += 1 } else { batchDelay.noteContinued() }
+            if batch[at].succeed(replies[at], noting: batchDelay) { answeredCount += 1 }
         }
         if answeredCount > 0 { openCalls.end(count: answeredCount) }
         for (write, error) in ended { write.fail(error) }

@@ -274,15 +274,14 @@ final class AppliedSessions<Machine: StateMachine> {
             do {
                 settle(call, at: index, output: 0, of: [try codec.decode(bytes)])
             } catch {
-                call.refuse(
-                    entry: index,
+                call.part(ofEntry: index).fail(
                     RaftError(
                         .corrupt,
                         "the stored reply to command \(request.sequence) of session \(request.session) cannot be decoded: \(error)",
                         outcome: .unknown))
             }
-        case .repeated(let id, _, _): call.refuse(entry: index, SessionRefusal.dropped(id).error(request))
-        case .refused(let refusal): call.refuse(entry: index, refusal.error(request))
+        case .repeated(let id, _, _): call.part(ofEntry: index).fail(SessionRefusal.dropped(id).error(request))
+        case .refused(let refusal): call.part(ofEntry: index).fail(refusal.error(request))
         case .done: call.fail(.stoppedBeforeApplying)
         }
     }

@@ -151,6 +151,15 @@ struct BatchCallTests {
         #expect(answers.all == ["1", "stateMachine", "2"])
     }
 
+    @Test("A traced command after a batch is traced at its own entry")
+    func traced() {
+        let desk = LeaderRulesTests.leader(configure: { $0.tracer = StepLog() })
+        let call = PendingCall()
+        call.trace = TracedCall(.span(5), since: .zero)
+        desk.step([.propose(Proposal(payload: [1, 2, 3], call: PendingCall(), ends: [1, 2, 3])), .command("x", call)])
+        #expect(desk.state.traces.entries(from: 1, through: 100).map(\.index) == [7])
+    }
+
     @Test("A cancelled batch is answered once, with the outputs that it had")
     func cancelled() {
         let answers = Answers()

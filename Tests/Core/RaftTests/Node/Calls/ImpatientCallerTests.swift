@@ -62,22 +62,4 @@ struct ImpatientCallerTests {
         #expect(answers.contains { $0.result.failure?.code == .cancelled })
         await cluster.stop()
     }
-
-    @Test("Calls that share the deadline of their group each fail at their own")
-    func sharedDeadline() {
-        let loop = ManualLoop()
-        let deadlines = Deadlines(loop: loop)
-        let shared = GroupDeadline(timeout: .seconds(5), mailbox: MessageQueue(loop: loop), deadlines: deadlines)
-        let group = TypedGroup<Int>(ProposalOptions(), deadline: shared)
-        let calls = [0, 2].map { GroupedCall(count: 1, since: loop.now + .seconds($0)) }
-        for call in calls { group.add([1], splits: [], for: call, timeout: shared.timeout) }
-        deadlines.add(shared, within: shared.timeout, "there was no result")
-        var ended: [[Bool]] = []
-        for _ in 1...4 {
-            loop.advance(.seconds(2))
-            ended.append(calls.map(\.hasEnded))
-        }
-        #expect(ended == [[false, false], [false, false], [true, false], [true, true]])
-        #expect(calls.allSatisfy { $0.error.code == .deadlineExceeded && $0.error.outcome == .unknown })
-    }
 }

@@ -19,7 +19,7 @@ struct ForwardedBatchTests {
                 [replies] all in
                 replies.withLock { $0 = all }
             }
-            let forward = ForwardCall(nil, deadline: nil) { try call.succeed(forwarded: $0, at: $1) }
+            let forward = ForwardCall(nil, deadline: nil) { try call.succeed(forwarded: $0, at: $1, decodedBy: .found) }
             let proposal = Proposal(payload: [1, 2, 2, 3], call: call, forward: forward, ends: [1, 3, 4])
             stage.forwarder.assumeIsolated { $0.forward(proposal, to: LeaderHint(id: 2, address: "node-2")) }
             var hello = Hello(

@@ -148,22 +148,21 @@ struct ForwarderTests {
         #expect(stage.forward(1).results.isEmpty)
     }
 
-    @Test("A group of tasks stops counting towards the limits when its last caller is cancelled")
-    func cancelledGroup() {
+    @Test("A batch of tasks stops counting towards the limits when its last caller is cancelled")
+    func cancelledBatch() {
         let stage = ForwardStage { $0.maximumForwardedCalls = 2 }
-        let group = TypedGroup<UInt64>(ProposalOptions(forwarding: .toLeader()))
-        let callers = (0..<2).map { _ in GroupedCall(count: 1) }
-        for caller in callers { group.add([1], splits: [], for: caller, timeout: nil) }
+        let callers = (0..<2).map { _ in CommandCall() }
+        let call = BatchCall<UInt64>(count: 2, takesStored: false, encode: { _ in .success([]) }, completion: { _ in })
+        call.callers = callers
         let proposal = Proposal(
-            payload: [], call: TypedGroup<UInt64>.Call(group), forward: ForwardCall(nil, deadline: nil) { _, _ in },
-            group: group)
+            payload: [1, 1], call: call, forward: ForwardCall(nil, deadline: nil) { _, _ in }, ends: [1, 2])
         stage.forwarder.assumeIsolated { $0.forward(proposal, to: LeaderHint(id: 2, address: "node-2")) }
         for caller in callers {
             #expect(stage.forward(1).error?.code == .overloaded)
             caller.fail(RaftError(.cancelled, "cancelled", outcome: .unknown))
         }
         #expect(stage.forward(1).results.isEmpty)
-        #expect(callers.allSatisfy { $0.error.code == .cancelled })
+        #expect(callers.allSatisfy { $0.ownError?.code == .cancelled })
     }
 
     @Test("When the node stops, the outcome is unknown for writes that were sent; the others did not happen")

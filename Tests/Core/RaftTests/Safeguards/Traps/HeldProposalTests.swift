@@ -3,15 +3,12 @@ import Testing
 
 @testable import Raft
 
-@Suite("Proposals of held commands", .onBothPaths)
+@Suite("Proposals of held commands")
 struct HeldProposalTests {
     @Test("A hold that begins after the start refuses its command, alone or among others")
     func refused() async throws {
         let ledger = TrapLedger([], build: "a", applied: nil, seed: 1, save: { _ in true })
-        let bench = try Bench {
-            $0.environment.traps = ledger
-            $0.usesFastPath = BothPaths.usesFastPath
-        }
+        let bench = try Bench { $0.environment.traps = ledger }
         let node = try #require(bench.node)
         // A stopped node answers the other commands without its loop.
         bench.start()

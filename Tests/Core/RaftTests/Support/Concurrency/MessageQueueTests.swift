@@ -45,60 +45,14 @@ struct MailboxTests {
         #expect(mailbox.offer(5) == .closed && !mailbox.post(6))
     }
 
-    @Test("Of several messages, those that fit are added behind a group that is held back")
+    @Test("Of several messages, those that fit are added")
     func several() {
         let mailbox = MessageQueue<Int>(loop: ManualLoop(), maximumCount: 9)
-        #expect(group(1, in: mailbox) == true)
+        #expect(mailbox.offer(1) == .accepted)
         #expect(mailbox.offer(all: [2, 3, 4], weight: { $0 }) == (2, .full))
         #expect(mailbox.offer(all: [5], weight: { $0 }) == (0, .full))
         #expect(mailbox.close() == [1, 2, 3])
         #expect(mailbox.offer(all: [6], weight: { $0 }) == (0, .closed))
-    }
-
-    /// Offers `count` commands, which join the last group if there is one. Returns whether they became a new message.
-    private func group(_ number: Int, count: Int = 1, in mailbox: MessageQueue<Int>) -> Bool? {
-        let (offer, isNew) = mailbox.offer(count: count) { _ in
-            true
-        } orDelay: {
-            (number, joinable)
-        }
-        return offer == .accepted ? isNew : nil
-    }
-    private let joinable = CommandGroup(ProposalOptions())
-
-    @Test("A group is held back until a flush. Results of the node overtake it, and other callers do not")
-    func heldBack() {
-        let loop = ManualLoop()
-        let mailbox = MessageQueue<Int>(loop: loop)
-        let owner = Owner(mailbox)
-        mailbox.setOwner(owner)
-        #expect(group(1, in: mailbox) == true)
-        mailbox.post(2)
-        loop.run()
-        #expect(group(0, in: mailbox) == false)
-        mailbox.flush()
-        loop.run()
-        #expect(group(3, in: mailbox) == true, "a group that the actor has taken is closed")
-        #expect(mailbox.offer(4) == .accepted)
-        #expect(group(5, in: mailbox) == true, "and so is a group before another message")
-        loop.run()
-        mailbox.closeGroups()
-        #expect(group(6, in: mailbox) == true)
-        loop.run()
-        #expect(owner.taken.withLock { $0 } == [[2], [1], [3, 4], [5]])
-        #expect(mailbox.close() == [6] && group(7, in: mailbox) == nil)
-    }
-
-    @Test("Each command of a group counts towards the limit")
-    func groupLimit() {
-        let mailbox = MessageQueue<Int>(loop: ManualLoop(), maximumCount: 5)
-        #expect(group(1, count: 2, in: mailbox) == true && group(0, in: mailbox) == false)
-        mailbox.flush()
-        #expect(group(0, count: 3, in: mailbox) == nil && group(0, count: 2, in: mailbox) == false)
-        #expect(mailbox.offer(2) == .full && group(0, in: mailbox) == nil)
-        var taken: [Int] = []
-        mailbox.takeAll(into: &taken)
-        #expect(taken == [1] && group(3, count: 5, in: mailbox) == true)
     }
 
     @Test("The mailbox keeps its owner alive until it is closed, and keeps messages until it has an owner")

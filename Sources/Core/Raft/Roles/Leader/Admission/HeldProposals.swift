@@ -25,7 +25,7 @@ struct HeldProposals: Sendable {
         }
 
         mutating func takeExpired(now: Instant) -> Proposal? {
-            guard let first = held.first, first.proposal.isAbandoned || first.expiry.map({ $0 <= now }) == true
+            guard let first = held.first, first.proposal.call.isAbandoned || first.expiry.map({ $0 <= now }) == true
             else { return nil }
             return take()
         }

@@ -3,10 +3,12 @@ import Testing
 
 @testable import Raft
 
-@Suite("Writes of many tasks with sessions and forwarding", .live, .onBothPaths, .timeLimit(.minutes(20)))
-struct GroupedOptionsTests {
+@Suite("The batches that tasks fill", .live, .timeLimit(.minutes(20)))
+struct OpenBatchTests {
     private static let forwarded = ProposalOptions(
         timeout: .seconds(600), forwarding: .toLeader())
+
+    private static let limits = BatchLimits(Configuration(id: 1))
 
     /// Proposes a command until its outcome is known, which is safe in a session.
     private static func result(of amount: Int64, in request: SessionRequest, at node: RaftNode<Counter>) async
@@ -69,7 +71,7 @@ struct GroupedOptionsTests {
         await cluster.stop()
     }
 
-    @Test("Commands share a group unless they differ in kind, term, forwarding or caller")
+    @Test("Commands share a batch unless they differ in kind, term, forwarding or caller")
     func matching() {
         let caller = ForwardedCaller(identity: "app", method: "put")
         var elsewhere = caller
@@ -81,30 +83,49 @@ struct GroupedOptionsTests {
             ProposalOptions(forwarding: .toLeader(for: elsewhere)),
         ]
         for (first, options) in distinct.enumerated() {
-            let group = TypedGroup<Int64>(options)
+            var batch = OpenBatch()
+            batch.add([1], options, trace: nil, for: CommandCall())
             for (second, var other) in distinct.enumerated() {
                 other.timeout = .seconds(1)
                 other.session?.sequence = 2
-                #expect(group.matches(other) == (first == second))
+                #expect(batch.takes(bytes: 1, other, isTraced: false, within: Self.limits) == (first == second))
             }
         }
     }
 
-    @Test("A refusal ends its own command, and the outputs around it are released once")
-    func refusal() {
-        final class Output: Sendable {}
-        weak var released: Output?
-        do {
-            let group = TypedGroup<Output>(ProposalOptions())
-            for _ in 0..<3 { group.add([1], splits: [], for: GroupedCall(count: 1), timeout: nil) }
-            let (call, output) = (TypedGroup<Output>.Call(group), Output())
-            released = output
-            call.succeed(output)
-            call.refuse(at: 1, RaftError(.sessionExpired, "ended"))
-            call.succeed(output)
-            #expect(group.answeredCount == 3 && group.output(at: 2) === output)
-            #expect((0..<3).map { group.refusal(at: $0)?.code } == [nil, .sessionExpired, nil])
+    @Test(
+        "A batch waits as long as its most patient caller",
+        arguments: [[1, 3, 2], [1, nil, 2], [nil, 1]] as [[Int?]])
+    func timeout(seconds: [Int?]) {
+        var batch = OpenBatch()
+        for (number, seconds) in seconds.enumerated() {
+            let options = ProposalOptions(timeout: seconds.map { .seconds($0) })
+            batch.add([UInt8(number)], options, trace: nil, for: CommandCall())
         }
-        #expect(released == nil)
+        let proposal = batch.proposal(answering: PendingCall())
+        #expect(proposal.timeout == (seconds.contains(nil) ? nil : .seconds(3)))
+        #expect(proposal.payload == seconds.indices.map(UInt8.init) && proposal.ends == Array(1...seconds.count))
+    }
+
+    @Test("A traced command is alone, and so is one that fills a batch")
+    func alone() {
+        var batch = OpenBatch()
+        #expect(batch.takes(bytes: 1 << 20, ProposalOptions(), isTraced: true, within: Self.limits))
+        batch.add([1], ProposalOptions(), trace: nil, for: CommandCall())
+        #expect(!batch.takes(bytes: 1, ProposalOptions(), isTraced: true, within: Self.limits))
+        #expect(!batch.takes(bytes: 1 << 20, ProposalOptions(), isTraced: false, within: Self.limits))
+        batch = OpenBatch()
+        batch.add([1], ProposalOptions(), trace: TracedCall(.span(5), since: .zero), for: CommandCall())
+        #expect(!batch.takes(bytes: 1, ProposalOptions(), isTraced: false, within: Self.limits))
+    }
+
+    @Test("A batch is small beside the node's limits")
+    func smallBatch() {
+        var settings = Configuration(id: 1)
+        #expect(BatchLimits(settings).allow(count: 256, payloadBytes: 4096))
+        settings.maximumWaitingCalls = 128
+        #expect(BatchLimits(settings).count == 8)
+        settings.maximumUncommittedBytes = 1600
+        #expect(!BatchLimits(settings).allow(count: 2, payloadBytes: 40))
     }
 }

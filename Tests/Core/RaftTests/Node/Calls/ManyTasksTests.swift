@@ -4,8 +4,8 @@ import Testing
 
 @testable import Raft
 
-@Suite("Writes from many tasks", .live, .onBothPaths, .timeLimit(.minutes(20)))
-struct RaftNodeGroupsTests {
+@Suite("Writes from many tasks", .live, .timeLimit(.minutes(20)))
+struct ManyTasksTests {
     private typealias Answer = (amount: Int64, result: Result<Int64, RaftError>)
 
     /// Makes calls of every kind, each with amounts of its own.
@@ -174,7 +174,7 @@ struct RaftNodeGroupsTests {
         writer.loop.stop()
     }
 
-    @Test("Commands that tasks propose while the node is busy reach it in a few messages, on the fast path")
+    @Test("Commands that tasks propose while the node is busy reach it in a few messages")
     func fewMessages() async throws {
         let loop = ManualLoop()
         let node = try RaftNode(
@@ -193,12 +193,14 @@ struct RaftNodeGroupsTests {
         // The executor has one thread, so this runs after the last task has suspended.
         try await CallerPlace.otherExecutor.start {}.value
         let messages = node.mailbox.close()
-        #expect(messages.map(\.callCount) == (BothPaths.usesFastPath ? [256, 256, 88] : tasks.map { _ in 1 }))
+        #expect(messages.map(\.callCount) == [256, 256])
+        // The others are still in the open batch.
+        loop.run()
         for case .client(.propose(let proposal)) in messages { proposal.call.fail(RaftError(.stopped, "ended")) }
         for task in tasks { await #expect(throws: RaftError.self) { try await task.value } }
     }
 
-    @Test("Each command of a group counts while it waits for the node to start")
+    @Test("Each command of a batch counts while it waits for the node to start")
     func beforeStart() async throws {
         let lone = try await LoneNode(starts: false) { $0.maximumWaitingCalls = 64 }
         let node = lone.node
