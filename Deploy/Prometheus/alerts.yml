@@ -255,7 +255,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The program of {{ $labels.job }} was not deterministic, and its data may be wrong"
-          description: "`raft held list` reports it. Check and correct the data, then run `raft held drop divergence`. See 'After a divergence' in docs/operations/repair.md."
+          description: "`raft held list` reports it. Check and correct the data, then run `raft held drop divergence`. See 'State divergence' in docs/operations/repair.md."
 
       - alert: RaftActorCallsFail
         expr: |
