@@ -153,7 +153,7 @@ struct ForwarderTests {
         let stage = ForwardStage { $0.maximumForwardedCalls = 2 }
         let callers = (0..<2).map { _ in CommandCall() }
         let call = BatchCall<UInt64>(count: 2, takesStored: false, encode: { _ in .success([]) }, completion: { _ in })
-        call.callers = callers
+        call.callers = Locked(callers)
         let proposal = Proposal(
             payload: [1, 1], call: call, forward: ForwardCall(nil, deadline: nil) { _, _ in }, ends: [1, 2])
         stage.forwarder.assumeIsolated { $0.forward(proposal, to: LeaderHint(id: 2, address: "node-2")) }
