@@ -26,14 +26,17 @@ struct RaftNodeBatchTests {
         gate.isOpen.withLock { $0 = true }
         #expect(results.count == 10_000)
         var isCancelled = false
+        // The cancellation may come before the last commands are encoded.
+        var unproposed: Set<Int64> = []
         for (number, result) in zip(Int64(1)..., results) {
             switch result {
             case .success(let output):
                 #expect(output == number && number < Gated.closed && !isCancelled)
-            case .failure(let error) where number % 10 == 0:
-                #expect(error.code == .tooLarge && error.outcome == .nothingHappened)
+            case .failure(let error) where error.code == .tooLarge:
+                #expect(number % 10 == 0 && error.outcome == .nothingHappened)
             case .failure(let error):
-                #expect(error.code == .cancelled && error.outcome == .unknown)
+                #expect(error.code == .cancelled)
+                if error.outcome == .nothingHappened { unproposed.insert(number) }
                 isCancelled = true
             }
         }
@@ -43,6 +46,7 @@ struct RaftNodeBatchTests {
         let answered = results.compactMap { try? $0.get() }
         #expect(applied.starts(with: answered) && applied.count > answered.count)
         #expect(zip(applied, applied.dropFirst()).allSatisfy(<) && !applied.contains { $0 % 10 == 0 })
+        #expect(unproposed.isDisjoint(with: applied))
         await node.stop()
     }
 }

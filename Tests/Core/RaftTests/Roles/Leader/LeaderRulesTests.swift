@@ -313,10 +313,7 @@ struct LeaderRulesTests {
         desk.expect(.read(PendingCall()))
         desk.expect(
             Self.beats(2, round: 1), .stay,
-            [
-                .serveReads(1, at: 3), heartbeat(2, round: 2, commit: 3, leaderCommit: 3),
-                heartbeat(3, round: 2, commit: 3, leaderCommit: 3),
-            ])
+            [.serveReads(1, at: 3), heartbeat(2, round: 2, commit: 3, leaderCommit: 3)])
         desk.expect(Self.beats(3, round: 1))
         desk.expect(Self.beats(3, round: 2), .stay, [.serveReads(1, at: 3)])
     }
