@@ -49,7 +49,8 @@ def table(head: list[str], rows: list[list[str]]) -> str:
 def fastest_peer(library: Figures, load: str) -> str | None:
     """The name of the peer with the highest median rate under this load."""
     peers: dict[str, Figures] = library["peers"]
-    return max((name for name in peers if load in peers[name]), key=lambda name: median(peers[name][load]), default=None)
+    medians = {name: median(peer[load]) for name, peer in peers.items() if load in peer}
+    return max(medians, key=medians.__getitem__) if medians else None
 
 
 def library_table(library: Figures) -> str:
