@@ -40,7 +40,8 @@ package struct ProposeBatchRequest: Hashable, Sendable {
             return lending(commands) { fields in
                 (message.commands, message.n_commands) = (fields.baseAddress, fields.count)
                 return lending(keys.lazy.map { $0[...] }) { keys in
-                    (message.keys, message.n_keys) = (keys.baseAddress, keys.count)
+                    message.keys = keys.baseAddress
+                    message.n_keys = keys.count
                     return ProtobufCodec.encode(message)
                 }
             }

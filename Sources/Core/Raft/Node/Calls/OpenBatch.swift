@@ -22,7 +22,9 @@ struct OpenBatch {
 
     mutating func add(_ command: [UInt8], _ other: ProposalOptions, trace: TracedCall?, for call: CommandCall) {
         if isEmpty {
-            (options, self.trace, payload) = (other, trace, command)
+            options = other
+            self.trace = trace
+            payload = command
             calls.reserveCapacity(32)
             ends.reserveCapacity(32)
         } else {
